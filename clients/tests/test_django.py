@@ -13,7 +13,7 @@ from typing import Any
 import django
 import pytest
 from django.conf import settings
-from django.core.cache import caches
+from django.core.cache import CacheKeyWarning, caches
 from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpResponse
 from django.template import Context, Engine
@@ -90,6 +90,12 @@ def test_any_key_has_a_value_of_its_own(cache: Any, stored: Callable[[], list[An
     assert cache.get_many(keys) == {key: number for number, key in enumerate(keys)}
     cache.clear()
     assert stored() == []
+
+
+@pytest.mark.parametrize("key", ["a b", "a\n", "\0", "\x7f", "x" * 248])
+def test_a_key_that_memcached_would_refuse_causes_a_warning(cache: Any, key: str) -> None:
+    with pytest.warns(CacheKeyWarning):
+        cache.get(key)
 
 
 def test_timeouts(cache: Any, stored: Callable[[], list[Any]]) -> None:

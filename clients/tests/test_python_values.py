@@ -15,6 +15,8 @@ from test_python_lone_calls import connected, without_background
 from cluster import Cluster, Proxy
 from gateway import Gateway, page, problem
 from parley import AsyncParley, Conflict, Entry, Full, Parley, ParleyError, Unavailable
+from parley._requests import Answer
+from parley._values import _decode_bytes
 
 pytestmark = pytest.mark.long
 
@@ -89,6 +91,22 @@ def test_a_lone_call_sends_and_receives_raw_bytes(gateway: Gateway, name: str, s
         assert parley.cache.get_many([name]) == {name: value}
     write, read = gateway.seen(name)
     assert (write.method, write.body, read.headers.get("accept")) == ("PUT", value, None)
+
+
+def test_many_values_of_bytes_come_without_base64(gateway: Gateway, name: str) -> None:
+    values = {f"{name}:{n}": each for n, each in enumerate([ALL_BYTES, "a\nb", b"", b"\n", 7])}
+    with Parley(gateway.url) as parley:
+        parley.cache.set_many(values)
+        assert parley.cache.get_many([name, *values]) == values
+    assert [read.headers["accept"] for read in gateway.seen("/cache")] == [OCTET_STREAM]
+
+
+@pytest.mark.parametrize("appended", [b"a", b"abc"])
+def test_appended_bytes_of_the_wrong_length_are_refused(appended: bytes) -> None:
+    line = b'{"values":[{"key":"a","data":2,"encoding":"appended"}],"unread":[]}\n'
+    answer = Answer("node", 200, {}, OCTET_STREAM, line + appended, 0)
+    with pytest.raises(ParleyError, match="length differs"):
+        _decode_bytes(answer.json()["values"], answer)
 
 
 def test_concurrent_calls_with_bytes_share_requests(gateway: Gateway, name: str) -> None:

@@ -47,6 +47,8 @@ class _Blocking:
         async def call(*args: object, **kwargs: object) -> Any:
             return getattr(self._cache, name)(*args, **kwargs)
 
+        # Later lookups find it at once.
+        setattr(self, name, call)
         return call
 
 

@@ -58,10 +58,7 @@ def json_value(value: object, default: JSONDefault | None) -> Any:
 
 def json_body(body: object, default: JSONDefault | None) -> object:
     """Like `json_value`, but passes bytes through unchanged."""
-    if default and not isinstance(body, BYTES):
-        return json_value(body, default)
-    _check_keys(body)
-    return body
+    return body if isinstance(body, BYTES) else json_value(body, default)
 
 
 def _check_keys(value: object) -> None:

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from ._grants import Grants
-from ._requests import MAX_SHARED_BYTES, Operation, Parameter, Request, build_request
+from ._requests import JSON, MAX_SHARED_BYTES, Operation, Parameter, Request, build_request
 from ._retries import RetryState
 from ._routes import ROUTES
 from ._transport import Sender
@@ -33,7 +33,9 @@ async def call(
     grants: Grants | None = None,
 ) -> Any:
     request = build_request(operation_id, name, body, **parameters)
-    request.needs_json = operation_id == "cache.get"
+    if operation_id == "cache.get":
+        # A value of bytes must come in JSON, as it would in a bulk.
+        request.accept = JSON
     wait = _take_wait(request)
     # Only a request that does not wait can have its answer stored, and so be repeated.
     if request.retry == "attempt" and not wait and _KEY in ROUTES[operation_id].headers:

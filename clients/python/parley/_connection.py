@@ -19,7 +19,7 @@ from ._loop import background_selector, new_poller
 from ._responses import InvalidResponse, Response, parse_response, parse_whole
 
 #: Below the size for which malloc maps new pages.
-_READ_BYTES = 96 << 10
+_READ_BYTES = 120 << 10
 #: Enough to empty a socket's buffer. An endless response must be left to the loop and its timeout.
 _MAX_LATE_READS = 64
 

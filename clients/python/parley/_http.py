@@ -251,8 +251,8 @@ class Node:
             head += f"Content-Length: {len(body)}\r\n"
         if request.content_type:
             head += f"Content-Type: {request.content_type}\r\n"
-        if request.needs_json:
-            head += "Accept: application/json\r\n"
+        if request.accept:
+            head += f"Accept: {request.accept}\r\n"
         if key := request.key:
             is_attempt = request.retry == "attempt"
             head += "Parley-Attempt: " if is_attempt else "Idempotency-Key: parley-call/"

@@ -44,6 +44,7 @@ NO_POSITION = "/0"
 MAX_SHARED_BYTES = 64 << 10
 #: The routes whose successful responses need not be JSON, apart from those of images.
 _ANY_TYPE = ("/metrics", "/openapi.yaml", "/backup", "/clients/")
+_PLAIN = re.compile(r"[A-Za-z0-9_.~:-]*")
 
 
 @dataclass(frozen=True)
@@ -99,8 +100,8 @@ class Request:
     is_expected: Callable[["Answer"], bool] | None = None
     #: Collects its exchanges, which then stay open when they are abandoned. See `Attempts`.
     exchanges: deque[Any] | None = None
-    #: A value of bytes must come in JSON, as it would in a bulk.
-    needs_json: bool = False
+    #: The media type to ask for, unless it is part of a bulk.
+    accept: str = ""
 
     @property
     def wait(self) -> float:
@@ -112,7 +113,7 @@ class Request:
         # With two parameters, `urlencode` takes 29,000 instructions, and `quote` alone 16,000.
         target, separator = self.path, "?"
         for name, value in self.query.items():
-            target, separator = f"{target}{separator}{name}={quote(value, safe='')}", "&"
+            target, separator = f"{target}{separator}{name}={_escaped(value)}", "&"
         if self.key.endswith(NO_POSITION):
             # Only a position proves that the cluster is new enough. See `_retries._as_outdated`.
             target, separator = f"{target}{separator}cluster_version={CLUSTER_VERSION}", "&"
@@ -178,7 +179,8 @@ class Answer:
 
     def is_from_node(self, request: Request) -> bool:
         """False for responses from proxies, load balancers and other servers."""
-        if self.status == 200 and self.media_type == JSON and self.body and request.signature:
+        has_object = self.media_type == JSON or self.media_type == request.accept == OCTET_STREAM
+        if self.status == 200 and has_object and self.body and request.signature:
             decoded = self._decoded
             if type(decoded) is dict and request.signature in decoded:
                 return True
@@ -230,6 +232,11 @@ class Answer:
             return decoded
         raise ParleyError(f"The response is invalid: {decoded}", self.status, self.node)
 
+    @property
+    def appended_at(self) -> int:
+        """Where the JSON ends in the body. In a response of bytes, it is only the first line."""
+        return self.body.find(b"\n") + 1 if self.media_type == OCTET_STREAM else len(self.body)
+
     def header(self, name: str) -> str:
         """Returns a header that a successful response must have, or raises."""
         self.check()
@@ -241,7 +248,7 @@ class Answer:
     def _decoded(self) -> dict[str, Any] | Exception:
         if self._cached is None:
             try:
-                value = decode(self.body)
+                value = decode(self.body[: self.appended_at])
                 self._cached = (
                     value if type(value) is dict else ValueError("it is not a JSON object")
                 )
@@ -376,7 +383,7 @@ def _path(
         return parts[0]
     if not isinstance(name, str) or not name:
         raise ValueError(f"{operation_id} needs a name as a non-empty string, not {name!r}.")
-    path = parts[0] + quote(name, safe="/" if operation_id == "node.file" else "") + parts[2]
+    path = parts[0] + (quote(name) if operation_id == "node.file" else _escaped(name)) + parts[2]
     if len(parts) == 3:
         return path
     for index in range(3, len(parts), 2):
@@ -385,8 +392,13 @@ def _path(
         if value in (None, "", ".", ".."):
             article = "an" if key == "id" else "a"
             raise ValueError(f"{operation_id} needs {article} {key}, not {value!r}.")
-        path += quote(str(value), safe="") + parts[index + 1]
+        path += _escaped(str(value)) + parts[index + 1]
     return path
+
+
+def _escaped(text: str) -> str:
+    """`quote` is slow, and most numbers and keys have nothing to escape but colons."""
+    return text.replace(":", "%3A") if _PLAIN.fullmatch(text) else quote(text, safe="")
 
 
 def operation(

@@ -3,7 +3,7 @@
 The parsers are generators that consume a buffer, and yield when they need more data. When the
 connection ends, `EOFError` is thrown into them.
 
-A whole send takes about 100,000 instructions, of which parsing takes 5,000, or 41,000 if the head
+A whole send takes about 100,000 instructions, of which parsing takes 5,000, or 33,000 if the head
 is not in the cache. `http.client` needs 214,000 for the same response, and `h11` 397,000 for the
 request and the response (counted with callgrind on Python 3.11).
 """
@@ -11,10 +11,10 @@ request and the response (counted with callgrind on Python 3.11).
 import functools
 import re
 from collections.abc import Generator
-from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 _MAX_HEAD_BYTES = 64 << 10
-_HEAD_END = re.compile(rb"\n\r?\n")
+_HEAD_END = re.compile(rb"\r?\n\r?\n")
 _LINE_END = re.compile(rb"\r?\n")
 _STATUS_LINE = re.compile(r"HTTP/1\.([01]) ([1-9][0-9][0-9])(?: |\r?$)")
 _LENGTH = re.compile(r"[0-9]{1,18}")
@@ -25,8 +25,7 @@ class InvalidResponse(ConnectionError):
     """The server does not speak HTTP/1.1."""
 
 
-@dataclass(frozen=True, slots=True)
-class Head:
+class Head(NamedTuple):
     """Responses with the same head share this, so `headers` must not be changed."""
 
     status: int
@@ -46,11 +45,10 @@ Response = tuple[Head, bytes]
 
 def parse_whole(data: bytes) -> Response | None:
     """For the usual case that one read yields exactly one response. Otherwise it returns None."""
-    text, end, body = data.partition(b"\r\n\r\n")
-    if not end or len(text) > _MAX_HEAD_BYTES:
+    if (end := data.find(b"\r\n\r\n", 0, _MAX_HEAD_BYTES)) < 0:
         return None
-    head = _head(text)
-    return (head, body) if head.is_plain and head.length == len(body) else None
+    head, start = _head(data[:end]), end + 4
+    return (head, data[start:]) if head.is_plain and head.length == len(data) - start else None
 
 
 def parse_response(buffer: bytearray, is_head: bool) -> Generator[None, None, Response]:
@@ -68,33 +66,45 @@ def parse_response(buffer: bytearray, is_head: bool) -> Generator[None, None, Re
     elif "content-length" in headers:
         raise InvalidResponse(f"the response has the length {headers['content-length']!r}")
     else:
-        head, body = replace(head, keeps_alive=False), (yield from _rest(buffer))
+        head, body = head._replace(keeps_alive=False), (yield from _rest(buffer))
     return head, body
 
 
 @functools.lru_cache(maxsize=64)
 def _head(text: bytes) -> Head:
-    """Within one second, the heads of a node's responses differ in little but the length."""
-    first, *lines = text.decode("latin-1").split("\n")
-    if not (found := _STATUS_LINE.match(first)):
-        raise InvalidResponse(f"the response is not HTTP: {first[:40]!r}")
-    status, headers = int(found[2]), _headers(lines)
+    """Within one second, many heads are the same. The others still share most of their lines."""
+    lines = text.decode("latin-1").split("\n")
+    status, is_persistent = _status_line(lines.pop(0))
+    headers = _headers(lines)
     media_type = headers.get("content-type", "").partition(";")[0].strip().lower()
-    keeps_alive = found[1] == "1" and "close" not in headers.get("connection", "").lower()
+    keeps_alive = is_persistent and "close" not in headers.get("connection", "").lower()
     length = _LENGTH.fullmatch(headers.get("content-length", ""))
     # An empty name comes from an empty line, with which the head has ended earlier.
     is_plain = status in (200, 404) and "transfer-encoding" not in headers and "" not in headers
     return Head(status, headers, media_type, keeps_alive, length and int(length[0]), is_plain)
 
 
+@functools.lru_cache(maxsize=16)
+def _status_line(line: str) -> tuple[int, bool]:
+    """The status, and whether this version of HTTP keeps a connection open."""
+    if not (found := _STATUS_LINE.match(line)):
+        raise InvalidResponse(f"the response is not HTTP: {line[:40]!r}")
+    return int(found[2]), found[1] == "1"
+
+
 def _headers(lines: list[str]) -> dict[str, str]:
     headers: dict[str, str] = {}
-    for line in lines:
-        name, _, value = line.partition(":")
-        name, value = name.lower().rstrip("\r"), value.strip(" \t\r")
-        if headers.setdefault(name, value) != value:
-            headers[name] += f", {value}"
+    for name, value in map(_field, lines):
+        if name in headers and headers[name] != value:
+            value = f"{headers[name]}, {value}"
+        headers[name] = value
     return headers
+
+
+@functools.lru_cache(maxsize=64)
+def _field(line: str) -> tuple[str, str]:
+    name, _, value = line.partition(":")
+    return name.lower().rstrip("\r"), value.strip(" \t\r")
 
 
 def _until(buffer: bytearray, end: re.Pattern[bytes]) -> Generator[None, None, bytes]:

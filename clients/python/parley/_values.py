@@ -54,12 +54,15 @@ def read_request(key: str) -> Request:
 
 def parse_entry(answer: Answer) -> Entry | None:
     if answer.media_type != OCTET_STREAM:
-        return None if answer.is_error(404) else entry_from(answer.json())
+        if answer.is_error(404):
+            return None
+        _decode_bytes([item := answer.json()], answer)
+        return entry_from(item)
     return new_entry(answer.body, answer.version or 0, answer.headers.get("parley-ttl"))
 
 
 def entry_from(item: dict[str, Any]) -> Entry:
-    return new_entry(_data(item), item["version"], item.get("ttl"))
+    return new_entry(item["data"], item["version"], item.get("ttl"))
 
 
 def new_entry(data: Any, version: int, ttl: float | str | None) -> Entry:
@@ -69,8 +72,18 @@ def new_entry(data: Any, version: int, ttl: float | str | None) -> Entry:
     return found
 
 
-def _data(item: dict[str, Any]) -> Any:
-    return a2b_base64(item["data"]) if "encoding" in item else item["data"]
+def _decode_bytes(items: list[dict[str, Any]], answer: Answer) -> None:
+    """Replaces the `data` of each value of bytes, which is either Base64 or a length."""
+    body, end = answer.body, answer.appended_at
+    for item in items:
+        if (encoding := item.pop("encoding", None)) == "appended":
+            start, end = end, end + item["data"]
+            item["data"] = body[start:end]
+        elif encoding:
+            item["data"] = a2b_base64(item["data"])
+    if end != len(body):
+        detail = "The response is invalid: its length differs from that of its values."
+        raise ParleyError(detail, answer.status, answer.node)
 
 
 def key_list(keys: Iterable[str]) -> list[str]:
@@ -91,14 +104,16 @@ async def read_items(cluster: Sender, keys: list[str]) -> list[dict[str, Any]]:
         unread = keys[start : start + _MAX_KEYS_PER_READ]
         while unread:
             request = request_from("cache.get_many", None, {"keys": unread}, {})
-            found = (await cluster.send(request)).json()
+            request.accept = OCTET_STREAM
+            found = (answer := await cluster.send(request)).json()
+            _decode_bytes(found["values"], answer)
             items += found["values"]
             unread = found["unread"]
     return items
 
 
 async def get_many(cluster: Sender, keys: list[str]) -> dict[str, Any]:
-    return {item["key"]: _data(item) for item in await read_items(cluster, keys)}
+    return {item["key"]: item["data"] for item in await read_items(cluster, keys)}
 
 
 def check_prefix(prefix: str) -> str:

@@ -6,7 +6,7 @@ from typing import Any
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
-from django.core.cache.backends.base import DEFAULT_TIMEOUT, BaseCache
+from django.core.cache.backends.base import DEFAULT_TIMEOUT, MEMCACHE_MAX_KEY_LENGTH, BaseCache
 from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation
 from django.utils.module_loading import import_string
 
@@ -54,6 +54,11 @@ class ParleyCache(BaseCache):
         if timeout is None:
             return None
         return valid_ttl(float(timeout)) if timeout > 0 else 0
+
+    def validate_key(self, key: str) -> None:
+        # Django's check is slow, and warns of no other keys.
+        if len(key) > MEMCACHE_MAX_KEY_LENGTH or " " in key or not key.isprintable():
+            super().validate_key(key)
 
     # Reading
 

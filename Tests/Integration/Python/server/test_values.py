@@ -1,6 +1,7 @@
 """The small operations of the cache over HTTP: lifetimes, conditions, bytes and many keys."""
 
 import base64
+import json
 
 import pytest
 from test_calls import Slot
@@ -183,6 +184,27 @@ def test_many_values_come_in_the_order_of_the_request(user: User, name: str) -> 
     user("POST /cache?consistency=stale", {"keys": keys}, status=400)
     inner = user.bulk([operation("POST /cache", {"keys": keys}), operation(f"GET /cache/{name}")])
     assert (len(inner[0]["body"]["values"]), inner[1]["status"]) == (3, 404)
+
+
+def test_many_values_of_bytes_follow_the_json_on_request(user: User, name: str) -> None:
+    first, text, missing, empty, last = keys = [f"{name}{number}" for number in range(5)]
+    for key, value in (first, BINARY), (empty, b""), (last, b"\nlast"):
+        user(f"PUT /cache/{key}", value)
+    user(f"POST /cache/{text}", b'{"data": [\n"a\\nb"\n]}', Content_Type="application/json")
+    for node in NODES:
+        reply = User(user.cluster, node).request("POST /cache", {"keys": keys}, Accept=BYTES)
+        assert (reply.status, reply.headers["Content-Type"]) == (200, BYTES)
+        line, _, appended = reply.body.partition(b"\n")
+        found = json.loads(line)
+        assert [(each["key"], each["data"], each.get("encoding")) for each in found["values"]] == [
+            (first, len(BINARY), "appended"),
+            (text, ["a\nb"], None),
+            (empty, 0, "appended"),
+            (last, 5, "appended"),
+        ]
+        assert (found["unread"], appended) == ([], BINARY + b"\nlast")
+    assert user("POST /cache", {"keys": [missing]}, Accept=BYTES) == b'{"values":[],"unread":[]}\n'
+    assert user("POST /cache", {"keys": []}, status=400, Accept=BYTES)["status"] == 400
 
 
 def test_a_read_has_one_to_a_thousand_valid_keys(user: User, name: str) -> None:
