@@ -116,6 +116,16 @@ struct StorageBlockTests {
         #expect(node.storage.damagedBlockCount == 0)
     }
 
+    @Test("a new block with the name of one that was given up replaces the damaged copy")
+    func sameNameAgain() {
+        var node = damaged(for: .read(1))
+        node.state.location = .memory
+        #expect(node.storage.damage.referenceInUse(block.name, node.state) == nil)
+        var out = Outbox<NodeStorage.Effect>()
+        node.storage.step(.tick, &node.state, at: node.now + .seconds(1), into: &out)
+        #expect(out.effects.contains(.write(damaged: true)))
+    }
+
     @Test("a damaged block that the state no longer uses causes a new snapshot, not a repair")
     func unusedBlock() {
         var node = StorageHarness()

@@ -22,6 +22,9 @@ struct BlockDamage: Equatable, Sendable {
     private var snapshotAt = Instant.zero
     /// The blocks that have been written again since the index of the packs was last saved for them.
     var unsaved: [BlockName] = []
+    /// The blocks that the state has stopped using while they were damaged. The packs may still list
+    /// those copies, and giving up the same messages twice makes a block with the same name.
+    private var abandoned = OrderedMap<BlockName, Nothing>()
     /// The earliest time to save it again.
     private var saveAt = Instant.zero
 
@@ -56,7 +59,14 @@ struct BlockDamage: Equatable, Sendable {
         guard state.storedBlock(at: reference) != reference else { return reference }
         repairs.remove(name)
         needsSnapshot = true
+        if abandoned.count == Self.maxCount { _ = abandoned.popFirst() }
+        abandoned[name] = Nothing()
         return nil
+    }
+
+    /// True if the packs may have a damaged copy under this name, which the caller then replaces.
+    mutating func takeAbandoned(_ name: BlockName) -> Bool {
+        abandoned.removeValue(forKey: name) != nil
     }
 
     /// Forgets the blocks that were given up. An operator does that in the order of their names, so

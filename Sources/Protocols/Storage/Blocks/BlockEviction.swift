@@ -139,6 +139,12 @@ extension NodeStorage {
         guard !found.written.isEmpty else { return }
         let references = found.written.map(\.reference)
         let copies = found.written.map(\.block)
+        // The packs skip a block that they already list.
+        let replacements = copies.filter { damage.takeAbandoned($0.name) }
+        if !replacements.isEmpty {
+            for block in replacements { damage.addUnsaved(block.name) }
+            writeBlocks(replacements, usedAt: summary.applied.index, damaged: true)
+        }
         writes.append(Write(names: copies.map(\.name), references: references))
         emit(.disk(.blocks(.write(copies, usedAt: summary.applied.index, damaged: false))))
     }

@@ -129,8 +129,12 @@ extension ModelChecker {
             return .reason("\(answer) implies the cluster time \(time), and it is \(possible)")
         }
         exercised += 1
-        if model.services.lastChange(of: sent) <= index {
-            return compare(with: model.services.tables)
+        // Downtime that a later entry has counted changes the time that is left for every key.
+        let current = model.services.tables
+        if model.services.lastChange(of: sent) <= index,
+            tables(at: index)?.downtime ?? current.downtime == current.downtime
+        {
+            return compare(with: current)
         }
         var newest: Mismatch?
         for entry in (index.rawValue...step.entries.upperBound.rawValue).reversed() {

@@ -155,11 +155,14 @@ package struct CacheModel: Sendable {
         (Array(contents.values) + Array(contents.hiddenValues)).map { ($0.value.end, $0.key) }
     }
 
-    /// The calendar time since which each step of a sweep is due, in the order of the steps.
+    /// The calendar time since which each step of a sweep is due, in the order of the steps. Sweeps
+    /// run in the order of their prefixes, so none is due before the one that precedes it.
     package var sweepSteps: [(ClusterTime?, TextKey)] {
-        sweeps.flatMap { prefix, sweep in
-            (contents.storedKeys(under: prefix, from: sweep.next) + [prefix])
-                .map { (ClusterTime?.some(sweep.since), $0) }
+        var due = ClusterTime.zero
+        return sweeps.flatMap { prefix, sweep in
+            due = max(due, sweep.since)
+            return (contents.storedKeys(under: prefix, from: sweep.next) + [prefix])
+                .map { (ClusterTime?.some(due), $0) }
         }
     }
 
