@@ -54,7 +54,7 @@ struct CacheCheckerTests {
         let first = try history.invoke(2, nil)
         #expect(throws: Violation.self) { try history.respond(2, first, .absent) }
         let second = try history.invoke(2, nil)
-        #expect(throws: Violation.self) { try history.respond(2, second, value("z", 9)) }
+        #expect(throws: Violation.self) { try history.respond(2, second, value("z", 6)) }
         let removal = try history.invoke(1, .remove(ifVersion: nil))
         try history.respond(1, removal, .removed(version: 8))
         let third = try history.invoke(2, nil)

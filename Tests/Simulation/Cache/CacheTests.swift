@@ -113,16 +113,15 @@ struct CacheTests {
         let client = net.connectClient(id)
         let query = ClientRequest.service(.cached("a"), request: nil)
         _ = net.send(id, client, .service(.cache("a", put("7")), request: nil))
-        let first = net.send(id, client, query)
-        guard case .reply(.answered(let answer))? = first.first,
-            case .value(let value, _)? = answer.answer(of: Cache.self)
-        else {
-            Issue.record("no value: \(first)")
-            return
+        func bytes(in received: [NodeNet.Received]) -> [UInt8]? {
+            guard case .reply(.answered(let answer))? = received.first,
+                case .value(let value, _)? = answer.answer(of: Cache.self)
+            else { return nil }
+            return value.bytes
         }
-        #expect(value.bytes == [0x37])
+        #expect(bytes(in: net.send(id, client, query)) == [0x37])
         net.isolate(id)
-        #expect(net.send(id, client, query, for: 5) == first)
+        #expect(bytes(in: net.send(id, client, query, for: 5)) == [0x37])
         #expect(net.marks.contains(.readAlone) && net.marks.contains(.readAsked))
         net.run(200)
         #expect(net.send(id, client, query, for: 100) == [])

@@ -219,6 +219,13 @@ struct RefusalTests {
         case .stateShare: Fixture { $0.stateBytes = 100_000 }.sendingJobs(of: 2_000)
         case .pendingGrowth:
             Fixture { $0.stateBytes = 100_000 }.sendingJobs(of: 2_000, atOnce: true)
+        case .eviction:
+            Fixture(access: .open) { $0.stateBytes = 100_000 }.repeating(atOnce: true) {
+                _, number in
+                let page = [UInt8](repeating: 0x31, count: 2_000)
+                let put = CacheCommand.put(page, ifVersion: nil, life: nil, options: .evictable)
+                return .service(.cache("\(number)", put), request: nil)
+            }
         case .disk: Fixture().onDisk(free: 100_000).sendingJobs()
         case .diskHeadroom: Fixture(access: .open).onDisk(free: 1 << 20).sendingJobs(of: 500_000)
         case .jobMemory: Fixture { $0.stateBytes = 50_000 }.storingResult()
