@@ -77,7 +77,7 @@ import Testing
             let flag = (try? Scenario.parse("\(field.name) yes")) == Scenario() ? "no" : "yes"
             let texts = [
                 flag, "901ms", "50ms", "500ms", "17", "chat,lock", "compaction", "12", "256",
-                "snapshotTaken",
+                "snapshotTaken", "3",
             ]
             .map { "\(field.name) \($0)" }
             let readable = try #require(texts.first { (try? Scenario.parse($0)) != nil })

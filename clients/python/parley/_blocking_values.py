@@ -22,8 +22,7 @@ class Cache:
 
     def get(self, key: str) -> Any:
         """Returns the value, or None if the key is absent."""
-        entry = self.entry(key)
-        return entry.data if entry else None
+        return _values.parse_value(self._core.cluster.request(_values.read_request(key)))
 
     def entry(self, key: str) -> Entry | None:
         """Returns the value with its version and `ttl`, or None if the key is absent."""

@@ -61,6 +61,14 @@ def parse_entry(answer: Answer) -> Entry | None:
     return new_entry(answer.body, answer.version or 0, answer.headers.get("parley-ttl"))
 
 
+def parse_value(answer: Answer) -> Any:
+    """The `data` of `parse_entry`. Bytes need no parsing."""
+    if answer.media_type == OCTET_STREAM:
+        return answer.body
+    found = parse_entry(answer)
+    return found.data if found else None
+
+
 def entry_from(item: dict[str, Any]) -> Entry:
     return new_entry(item["data"], item["version"], item.get("ttl"))
 

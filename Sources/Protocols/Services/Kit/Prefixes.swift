@@ -74,13 +74,7 @@ extension Sequence {
 
 extension TextKey {
     /// Compares bytes, unlike `String.hasPrefix`.
-    public func begins(with prefix: String) -> Bool {
-        text.withBytes { bytes in
-            prefix.withBytes {
-                TextKey.compare(UnsafeRawBufferPointer(rebasing: bytes.prefix($0.count)), $0) == 0
-            }
-        }
-    }
+    public func begins(with prefix: String) -> Bool { text.utf8.starts(with: prefix.utf8) }
 
     /// The keys of the map with which this one begins, longest first. Each step shortens the bound
     /// for the next, so the time does not depend on the other keys.

@@ -73,10 +73,10 @@ package struct RegisterBlock: Equatable, Sendable {
         bytes.removeSubrange(old)
         offsets.remove(at: index)
         moveOffsets(from: index, by: -old.count)
-        // An array keeps its capacity, which `byteCount` does not count.
+        // An array keeps its capacity, which `byteCount` does not count. A copy has none to spare.
         guard bytes.count < bytes.capacity / 2 else { return }
-        bytes = bytes.withUnsafeBufferPointer { Array($0) }
-        offsets = offsets.withUnsafeBufferPointer { Array($0) }
+        bytes = bytes.map { $0 }
+        offsets = offsets.map { $0 }
     }
 
     private mutating func moveOffsets(from first: Int, by change: Int) {

@@ -54,6 +54,8 @@ package struct CacheChecker: RequestChecker {
 
     package var pendingRequests: [OperationID: PendingRequest] = [:]
     private var keys: [String: KeyState] = [:]
+    /// The names in `keys`, in the order of their first request.
+    private var keyOrder: [String] = []
     private var prefixes: [String: PrefixState] = [:]
     private var requestCount = 0
 
@@ -68,8 +70,12 @@ package struct CacheChecker: RequestChecker {
         let command = request.command(to: Cache.self)
         var names = [request.key]
         if case .values(let all)? = request.cacheQuery { names = all }
+        for name in names where keys[name] == nil {
+            keys[name] = KeyState()
+            keyOrder.append(name)
+        }
         if command == .removePrefix {
-            names = keys.keys.filter { TextKey($0).isUnder(TextKey(request.key)) }
+            names = keyOrder.filter { TextKey($0).isUnder(TextKey(request.key)) }
             prefixes[request.key, default: PrefixState()].pendingRemovals += 1
         } else if let command {
             keys[request.key, default: KeyState()].expect(command)
@@ -123,13 +129,15 @@ package struct CacheChecker: RequestChecker {
             try check(version >= known.version, "found version \(version)")
             try check(version > known.removedThrough, "found \(version) under a removed prefix")
             guard version > state.known.version else { return }
-            (state.known.version, state.known.writer) = (version, 0)
+            state.known.version = version
+            state.known.writer = 0
         }
         func issued(_ version: UInt64, mayVanish: Bool) throws(Violation) {
             try check(version > known.version, "got the new version \(version)")
             if mayVanish { state.lastRemoval = max(state.lastRemoval, version) }
             guard version >= state.known.version else { return }
-            (state.known.version, state.known.writer) = (version, pending.number)
+            state.known.version = version
+            state.known.writer = pending.number
         }
         switch answer {
         case .value(let value, _):

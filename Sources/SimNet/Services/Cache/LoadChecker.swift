@@ -26,6 +26,8 @@ package struct LoadChecker: RequestChecker {
 
     package var pendingRequests: [OperationID: PendingRequest] = [:]
     private var keys: [String: KeyState] = [:]
+    /// The names in `keys`, in the order of their first miss.
+    private var missedKeys: [String] = []
     private var requestCount = 0
 
     package init() {}
@@ -59,12 +61,13 @@ package struct LoadChecker: RequestChecker {
         }
         switch answer {
         case .missed(let version) where keys[pending.key]?.misses[version] == nil:
+            if keys[pending.key] == nil { missedKeys.append(pending.key) }
             keys[pending.key, default: KeyState()].misses[version] = requestCount
         case .written, .removed, .incremented: record(pending, asChangeOf: pending.key)
         case .absent:
             if case .remove? = pending.command { record(pending, asChangeOf: pending.key) }
         case .prefixRemoved:
-            for key in keys.keys where TextKey(key).isUnder(TextKey(pending.key)) {
+            for key in missedKeys where TextKey(key).isUnder(TextKey(pending.key)) {
                 record(pending, asChangeOf: key)
             }
         default: break

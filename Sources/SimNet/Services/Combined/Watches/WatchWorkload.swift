@@ -50,7 +50,9 @@ package struct WatchWorkload: ServiceWorkload {
         _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool {
         guard let seen = SeenVersions(answer, to: request) else {
-            (index, versions, hasEnded) = (nil, OrderedMap(), true)
+            index = nil
+            versions = OrderedMap()
+            hasEnded = true
             return answer.answer(of: Cache.self) == .tooManyKeys
                 || answer.answer(of: Registers.self) == .tooManyKeys
         }

@@ -4,7 +4,9 @@ import Protocols
 /// runs on a copy of its state. In an `.ask` row, `$0` is the request's position in a batch or bulk.
 extension StepState {
     /// The cache, registers and images.
-    static var values: [StepState] {
+    static var values: [StepState] { keyedValues + images }
+
+    private static var keyedValues: [StepState] {
         [
             StepState("cache-keys", 50_000) { node, size in
                 node.fill(size) { put("k\($0)") }
@@ -67,6 +69,11 @@ extension StepState {
                     .ask("wake none") { register("own/\(2 * $0)/k", .set(value: [50])) },
                 ]
             },
+        ]
+    }
+
+    private static var images: [StepState] {
+        [
             StepState("image-uploads", 10_000) { node, size in
                 node.fill(size) { .image("i\($0)", .make(image(length: 1))) }
                 return [

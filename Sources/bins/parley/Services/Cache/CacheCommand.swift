@@ -57,7 +57,8 @@ enum CacheCommand {
             file = try arguments.value(of: option)
             return true
         }
-        let (nodes, path) = (given.nodes, options.target(given.path))
+        let nodes = given.nodes
+        let path = options.target(given.path)
         switch (action, given.positional.count) {
         case ("get", 1): return try get(path, nodes)
         case ("set", 2) where file == nil:

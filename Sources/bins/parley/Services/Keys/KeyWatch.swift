@@ -38,7 +38,8 @@ struct KeyWatch {
         var watch = self
         var hasFailed = false
         while true {
-            let (start, known) = (NodeClient.now, watch.index)
+            let start = NodeClient.now
+            let known = watch.index
             do {
                 try watch.poll()
                 hasFailed = false

@@ -26,7 +26,8 @@ enum RegisterCommand {
     static func run(_ arguments: inout Arguments) throws -> Int32 {
         let action = arguments.next() ?? ""
         let given = try KeyArguments(action, at: "/registers", &arguments)
-        let (nodes, path) = (given.nodes, given.path)
+        let nodes = given.nodes
+        let path = given.path
         switch (action, given.positional.count) {
         case ("get", 1): return try nodes.show("GET", path) { $0.string("value") ?? "" }
         case ("set", 2):
