@@ -509,7 +509,7 @@ def test_a_refused_deletion_is_repeated_or_reported(closed: Cluster, name: str) 
     responses = [refusal(507), problem(429, "Slow down"), refusal(503)]
     with Gateway(closed.url(1)) as gateway:
         gateway.intercept = first(responses, "/bulk")
-        output = run(closed, "erase", f"web/{name}", "--yes", nodes=gateway.url, code=1)
+        output = run(closed, "erase", f"web/{name}", "--yes", nodes=gateway.url, code=3)
         assert "unfinished" in output
         assert "No space" in output
         run(closed, "erase", f"web/{name}", "--yes", nodes=gateway.url)

@@ -124,7 +124,9 @@ def violations(exchange: Exchange) -> Iterator[str]:
         for each, response in zip(operations, responses, strict=False):
             if route := _route(str(each.get("method")).upper(), str(each.get("path"))):
                 status, value = response["status"], response["body"]
-                media_type = "" if value is None else PROBLEM if status >= 400 else JSON
+                # A bulk has a body even for HEAD, which the route's description does not cover.
+                has_body = value is not None and route.method != "HEAD"
+                media_type = "" if not has_body else PROBLEM if status >= 400 else JSON
                 yield from _violations(route, status, media_type, value)
 
 
