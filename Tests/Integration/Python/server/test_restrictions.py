@@ -185,7 +185,7 @@ def test_harmless_fields_stay_accepted(cluster: Cluster, name: str) -> None:
         ("images send-image a.png --name --room=a", "--name requires a value"),
         ("queue nack q 1-1 --error --final", "write --error=--final"),
         ("cache set k v --ttl 1,5", "--ttl 1,5: expected a duration such as 60s, 500ms, 2m, 1.5h"),
-        ("cache set k v --ttl 367d", "above 0 and up to 366d"),
+        ("cache set k v --ttl 3661d", "above 0 and up to 3660d"),
         ("cache set k v --ttl ''", "--ttl '': expected"),
         ("source set q s --rooms a --limit 10MB", "--limit must be a whole number"),
         ("images list --owner ''", "--owner expects"),
