@@ -14,15 +14,6 @@ import { versionOfBytes } from "./responses.js";
 const MAX_KEYS_PER_READ = 1000;
 
 /**
- * A `Buffer` does not count, because a value that has `toJSON` is stored as the result of that.
- * @param {unknown} value
- * @returns {value is Uint8Array}
- */
-export function isStoredAsBytes(value) {
-  return isBytes(value) && !("toJSON" in value);
-}
-
-/**
  * @param {string} key
  * @param {unknown} data
  * @param {import("./index.js").RouteParameters} parameters
@@ -30,7 +21,7 @@ export function isStoredAsBytes(value) {
 export function buildWrite(key, data, parameters) {
   if (data === undefined) throw new TypeError(`The value for "${key}" is undefined.`);
   // A copy, because the caller may change its array before the last attempt.
-  return isStoredAsBytes(data)
+  return isBytes(data)
     ? build("cache.set_bytes", key, { ...parameters, body: new Uint8Array(data) })
     : build("cache.set", key, { ...parameters, body: { data } });
 }

@@ -208,7 +208,7 @@ export interface Entry<T = Json> {
  */
 export type Watch<T> = AsyncIterableIterator<T>;
 
-/** A value is JSON or a `Uint8Array`. A `Buffer` has `toJSON`: pass `new Uint8Array(buffer)`. */
+/** A value is JSON or a `Uint8Array`, such as a `Buffer`. */
 export interface Cache {
   get<T = Json>(key: string, options?: CallOptions): Promise<T | undefined>;
   /** Missing keys are left out. Up to 1,000 keys and 2 MiB are read at one instant. */

@@ -3,13 +3,13 @@
 import { checkFunction, checkOptions, kindOf, toJSON } from "./arguments.js";
 import { ANY_VALUE_TYPE } from "./bytes.js";
 import { call } from "./call.js";
-import { buildWrite, entryOf, isStoredAsBytes, readEntries } from "./entries.js";
+import { buildWrite, entryOf, readEntries } from "./entries.js";
 import { ParleyError } from "./errors.js";
 import { pages } from "./jobs.js";
 import { parseJSON } from "./json.js";
 import { Loads, moment } from "./loads.js";
 import { changeMany, toArray } from "./many.js";
-import { build } from "./request.js";
+import { build, isBytes } from "./request.js";
 import { checkSeconds } from "./time.js";
 import {
   registerOf, registersOf, watchRegister, watchRegisters, watchValue, watchValues,
@@ -136,7 +136,7 @@ async function fill(client, key, loader, { ttl, evictable, timeout }) {
   const data = await loader();
   if (data === undefined) throw new TypeError(`The loader for "${key}" returned undefined.`);
   // As later readers will see it: a date becomes a string, for example.
-  const value = isStoredAsBytes(data) ? new Uint8Array(data) : parseJSON(toJSON({ data })).data;
+  const value = isBytes(data) ? new Uint8Array(data) : parseJSON(toJSON({ data })).data;
   const missVersion = found.json.miss_version;
   // The cluster is too old to tell whether the key has changed.
   if (missVersion === undefined) return { value, currentAt: loadedAt };

@@ -161,6 +161,25 @@ struct RefusalTests {
         #expect(fixture.net.reachedLimits == [] && fixture.net[1].pendingCount == 31)
     }
 
+    @Test("pending evictable values do not count against a caller's share of the state")
+    func copiesTakeNoShare() {
+        func put(_ key: String, bytes: Int, _ options: CacheOptions = []) -> ClientRequest {
+            let value = [UInt8](repeating: 0x31, count: bytes)
+            let command = CacheCommand.put(value, ifVersion: nil, life: nil, options: options)
+            return .service(.cache(key, command), request: nil)
+        }
+        var fixture = Fixture { $0.stateBytes = 100_000 }
+        for number in 0..<17 {
+            _ = fixture.net.send(1, fixture.client, put("cart\(number)", bytes: 4_900), for: 5)
+        }
+        fixture.net.slowDisk = 1
+        let pages = (0..<3).map { put("page\($0)", bytes: 2_000, .evictable) }
+        for request in pages + [put("session", bytes: 10)] {
+            _ = fixture.net.send(1, fixture.client, request, for: 0)
+        }
+        #expect(fixture.net.reachedLimits == [] && fixture.net[1].pendingCount == 4)
+    }
+
     @Test("a service's own validation names the field and the rule")
     func faults() {
         var late = NewMessage(Array("{}".utf8))

@@ -6,13 +6,13 @@ import { connect, fails, mockNode, name, reply, until } from "./tools.js";
 
 /** @typedef {import("../../javascript/index.js").Json} Json */
 
-export async function bytesAreCopiedAndABufferStaysJSON() {
+export async function bytesAreCopiedAndABufferIsBytes() {
   const { cache } = connect();
   const bytes = Uint8Array.of(9, 0, 255, 9);
   const writes = [cache.set(name, bytes.subarray(1, 3)), cache.set(`${name}-2`, Buffer.of(1))];
   bytes.fill(7);
   await Promise.all(writes);
-  const values = [Uint8Array.of(0, 255), { type: "Buffer", data: [1] }];
+  const values = [Uint8Array.of(0, 255), Uint8Array.of(1)];
   assert.deepEqual(await Promise.all([name, `${name}-2`].map((key) => cache.get(key))), values);
   assert.deepEqual(await cache.get(name), values[0]);
 }

@@ -112,7 +112,9 @@ extension Requests {
                 inSession = inSession + 1
             }
             let size = command.operation.estimatedSize
-            loads.change(command.caller, pending: 1, pendingBytes: size, pendingWork: command.work)
+            loads.change(
+                command.caller, pending: 1, pendingBytes: size,
+                evictableBytes: command.evictableSize, pendingWork: command.work)
             bytes += size
             rewriteBytes += command.rewriteBytes
             if command.endsWait { endingWaits += 1 }

@@ -66,6 +66,7 @@ extension Node {
             total.precedingJobs += options.count
         }
         if candidate.info.isJobWork { total.isJobWork = true }
+        total.evictableSize += candidate.info.evictableSize
         total.deliveryWork += candidate.info.deliveryWork
         total.work = min(total.work + candidate.info.work, 2 * base.state.limits.workPerEntry)
         if candidate.info.growth != .none { total.size += candidate.info.size }

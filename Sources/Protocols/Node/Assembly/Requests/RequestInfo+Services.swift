@@ -63,7 +63,7 @@ extension RequestInfo {
             if messages.count == 1 { grants = messages } else { grants.append(message) }
         }
         if traits.maxWait > .zero, growth == .none { growth = .transient }
-        if traits.isEvictable { isEvictable = true }
+        if traits.isEvictable { evictableSize += message.body.count }
         // A client-numbered command keeps waiting after the client disconnects.
         if traits.growsState || isNumbered && traits.maxWait > .zero { growth = .full }
         if !traits.isValid { validationError = .invalidRequest }

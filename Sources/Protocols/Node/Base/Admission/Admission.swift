@@ -114,11 +114,14 @@ package struct Admission: Equatable, Sendable {
         // The caller may send as much to each of the other nodes at the same time.
         let own = load.caller
         let members = load.members
+        // Evictable values take nothing of the reserve.
+        let size = max(info.size - info.evictableSize, 0)
+        let durableBytes = own.pendingBytes - own.evictableBytes
         let pendingSize =
-            own.pendingBytes == 0 ? 0 : own.pendingBytes + own.pending * NodeBase.commandOverhead
+            durableBytes <= 0 ? 0 : durableBytes + own.pending * NodeBase.commandOverhead
         let inFlight = (pendingSize + info.precedingSize) * members
         let start = Reserve.start(limit: budget)
-        guard used + info.size * members + inFlight > start else { return nil }
+        guard used + size * members + inFlight > start else { return nil }
         let holdings = ledger.holdings(of: caller)
         let held = info.growth == .transient ? holdings.transientBytes : holdings.bytes
         // Requests that drain the state must fit even when the reserve is used up.
@@ -128,9 +131,9 @@ package struct Admission: Equatable, Sendable {
         let overrun = max(budget - max(used, start), 0) / 2 + allowance
         let available = min(
             max(start - used, share - held),
-            max(start - used, 0) + overrun - info.size * (members - 1))
-        guard info.size + inFlight > available else { return nil }
-        return info.size > available ? .stateShare : .pendingGrowth
+            max(start - used, 0) + overrun - size * (members - 1))
+        guard size + inFlight > available else { return nil }
+        return size > available ? .stateShare : .pendingGrowth
     }
 
     /// Assumes that each member admits as much at this moment. This slows clients down to the pace of
@@ -202,7 +205,7 @@ package struct Admission: Equatable, Sendable {
     /// No other request is refused for evictable values, so they must not outrun their eviction, or
     /// take the room in the log that others need.
     private func checkEvictable(_ info: RequestInfo, _ load: NodeLoad) -> Limit? {
-        guard info.isEvictable else { return nil }
+        guard info.evictableSize > 0 else { return nil }
         let inFlight = (load.all.pendingBytes + info.precedingSize) * load.members
         let excess = load.evictableBytes - evictableRoom(stateBytes: load.stateBytes)
         if excess + inFlight > stateLimit / 10 { return .eviction }

@@ -4,6 +4,8 @@ struct CallerLoads: Equatable, Sendable {
         /// Requests whose outcome is not known yet.
         var pending = 0
         var pendingBytes = 0
+        /// The part of `pendingBytes` that is values which may be evicted.
+        var evictableBytes = 0
         var pendingWork = 0
         /// Requests that wait for a lock, a message or a change.
         var waiting = 0
@@ -17,7 +19,8 @@ struct CallerLoads: Equatable, Sendable {
 
     /// Adjusts a caller's load. Requests without a caller are not counted.
     mutating func change(
-        _ caller: TextKey?, pending: Int = 0, pendingBytes: Int = 0, pendingWork: Int = 0,
+        _ caller: TextKey?, pending: Int = 0, pendingBytes: Int = 0, evictableBytes: Int = 0,
+        pendingWork: Int = 0,
         waiting: Int = 0,
         waitingBytes: Int = 0
     ) {
@@ -25,6 +28,7 @@ struct CallerLoads: Equatable, Sendable {
         let isIdle = table.update(caller, default: Load()) { load in
             load.pending += pending
             load.pendingBytes += pendingBytes
+            load.evictableBytes += evictableBytes
             load.pendingWork += pendingWork
             load.waiting += waiting
             load.waitingBytes += waitingBytes

@@ -15,7 +15,8 @@ extension NodeBase {
                 maxWait: info.maxWait, grants: isRetryable ? [] : info.grants,
                 claims: info.claims, work: info.work * state.members.count + info.deliveryWork,
                 rewriteBytes: info.changedBlocks.totalLength,
-                payloadBlocks: info.payloadBlocks, retries: info.retries,
+                evictableSize: info.evictableSize, payloadBlocks: info.payloadBlocks,
+                retries: info.retries,
                 createsRoom: info.createsRoom,
                 isJobWork: info.isJobWork, endsWait: endsWait,
                 replyForm: replyForm, deadline: now + configuration.limits.requestTimeout))

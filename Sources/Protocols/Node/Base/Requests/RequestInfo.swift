@@ -36,8 +36,8 @@ public struct RequestInfo: Equatable, Sendable {
     /// How long the client is willing to wait, in addition to the request timeout.
     package var maxWait = Interval.zero
     package var growth = Growth.none
-    /// It adds a value that may be evicted.
-    package var isEvictable = false
+    /// The part of `size` that is values which may be evicted.
+    package var evictableSize = 0
     /// About how many bytes it may add to the state.
     package var size = NodeBase.commandOverhead
     /// The same for the operations before it in its bulk, which are not pending yet.
@@ -96,7 +96,7 @@ public struct RequestInfo: Equatable, Sendable {
         needsResolving = rewritten.needsResolving
         maxWait = rewritten.maxWait
         growth = rewritten.growth
-        isEvictable = rewritten.isEvictable
+        evictableSize = rewritten.evictableSize
         size = rewritten.size
         isList = rewritten.isList
         isAdministrative = rewritten.isAdministrative

@@ -17,6 +17,7 @@ public struct PendingCommand: Equatable, Sendable {
     /// The size of the stored blocks that it changes.
     var rewriteBytes = 0
     /// See the properties of `RequestInfo`.
+    var evictableSize = 0
     var payloadBlocks: [UInt64] = []
     package var retries: UInt8 = 0
     var createsRoom = false
@@ -173,7 +174,9 @@ package struct Requests: Equatable, Sendable {
         rewriteBytes += command.rewriteBytes
         let size = command.operation.estimatedSize
         bytes += size
-        loads.change(command.caller, pending: 1, pendingBytes: size, pendingWork: command.work)
+        loads.change(
+            command.caller, pending: 1, pendingBytes: size, evictableBytes: command.evictableSize,
+            pendingWork: command.work)
         if let ticket = command.numbering?.ticket {
             // A retry, possibly over another connection. The newest request gets the answer.
             if let older = numbers[ticket] { _ = removeCommand(older) }
@@ -219,7 +222,9 @@ package struct Requests: Equatable, Sendable {
         rewriteBytes -= command.rewriteBytes
         let size = command.operation.estimatedSize
         bytes -= size
-        loads.change(command.caller, pending: -1, pendingBytes: -size, pendingWork: -command.work)
+        loads.change(
+            command.caller, pending: -1, pendingBytes: -size,
+            evictableBytes: -command.evictableSize, pendingWork: -command.work)
         if let ticket = command.numbering?.ticket, numbers[ticket] == number {
             numbers[ticket] = nil
         }
