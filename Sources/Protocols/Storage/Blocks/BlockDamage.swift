@@ -24,7 +24,8 @@ struct BlockDamage: Equatable, Sendable {
     var unsaved: [BlockName] = []
     /// The blocks that the state has stopped using while they were damaged. The packs may still list
     /// those copies, and giving up the same messages twice makes a block with the same name.
-    private var abandoned = OrderedMap<BlockName, Nothing>()
+    /// Each has the index at which that was noticed.
+    private var abandoned = OrderedMap<BlockName, LogIndex>()
     /// The earliest time to save it again.
     private var saveAt = Instant.zero
 
@@ -60,8 +61,13 @@ struct BlockDamage: Equatable, Sendable {
         repairs.remove(name)
         needsSnapshot = true
         if abandoned.count == Self.maxCount { _ = abandoned.popFirst() }
-        abandoned[name] = Nothing()
+        abandoned[name] = state.summary.applied.index
         return nil
+    }
+
+    /// The packs free the blocks that no snapshot from this index on uses.
+    mutating func forgetAbandoned(through index: LogIndex) {
+        for (name, noticedAt) in abandoned where noticedAt <= index { abandoned[name] = nil }
     }
 
     /// True if the packs may have a damaged copy under this name, which the caller then replaces.

@@ -57,6 +57,7 @@ extension NodeStorage {
     /// The driver frees the blocks that none of the `kept` snapshots uses.
     mutating func onCompaction(keeping kept: [LogIndex]) {
         if kept.count == 1 { disk.dead.packedBytes -= exchange(&disk.dead.coveredBytes, with: 0) }
+        if let oldest = kept.min() { damage.forgetAbandoned(through: oldest) }
         disk.deletingUntil = now + .seconds(1)
         disk.isSnapshotOptional = false
         if disk.log.compaction == .trim { disk.log.compaction = nil }

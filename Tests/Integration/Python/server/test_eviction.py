@@ -107,7 +107,8 @@ def test_durable_values_get_all_the_room(nodes: Cluster) -> None:
         count += 1
     assert (status, count > PAGES * 0.85) == (507, True)
     until(lambda: not user.keys("cache", "page"), "the last eviction")
-    user("PUT /cache/page?evictable=true", PAGE, status=507)
+    # With a token, only this caller's share is used up, of which a copy takes nothing.
+    user("PUT /cache/page?evictable=true", PAGE, status=200 if nodes.access else 507)
     assert len(user.keys("cache", "kept")) == count
     until(lambda: lacks_memory(user), "the finding")
     user("PATCH /cache/kept0?ttl=7200")

@@ -204,7 +204,7 @@ def test_a_shared_directory_counts_as_one_copy_but_a_copy_of_it_does_not(tmp_pat
 
         nodes.settings["SHARED_DIR"] = str(tmp_path / "copy")
         nodes.start(3)
-        until(lambda: sharers(1) == ["node2"], "node1 to learn of the new boot")
+        until(lambda: sharers(1) + sharers(2) == ["node2", "node1"], "the news of the new boot")
         parley(nodes, "blocks", "verify")
         assert sharers(3) == []
         assert (Path(shared) / f".{image}.image").read_bytes() == b"hello"
