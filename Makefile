@@ -96,7 +96,7 @@ bench: ### run a chat load on the local nodes; CHAT_OPTIONS are those of parley-
 load-test: ### load every HTTP route of the local nodes with locust
 	@scripts/benchmarks/bench load-test
 
-bench-peers: ### compare Parley with NATS, Redis, RabbitMQ, etcd, Garage and others: ROUNDS=5, PART=servers,tmpfs,images,library,lean,celery,django,memory; OTHER_NODE=file and OTHER_LIBRARY=dir add another build
+bench-peers: ### compare Parley with NATS, Redis, PostgreSQL, etcd, Garage and others: ROUNDS=5, PART=servers,journal,tmpfs,images,library,lean,celery,django,memory; OTHER_NODE=file and OTHER_LIBRARY=dir add another build
 	@scripts/benchmarks/bench-peers
 
 bench-node: ### measure Parley alone: PART=threads, growth, history, storage, copies, packs, export, inbox, subscribers or builds

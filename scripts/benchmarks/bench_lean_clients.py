@@ -84,16 +84,42 @@ async def count_parley(nodes: str, queue: str) -> Rates:
     return await run_parley(nodes, queue, count_calls)
 
 
-async def run_redis(port: str, queue: str) -> Rates:
+async def run_redis(port: str, queue: str, replicas: int = 0) -> Rates:
+    async def execute(pipeline: Any) -> list[Any]:
+        """One round trip, which also waits for the disks of `replicas`."""
+        if not replicas:
+            return list(await pipeline.execute())
+        *replies, (primaries, synced) = await pipeline.waitaof(1, replicas, 0).execute()
+        assert primaries == 1 and synced >= replicas
+        return replies
+
+    async def send(job: dict[str, Any]) -> object:
+        fields = {"d": json.dumps(job)}
+        if not replicas:
+            return await redis.xadd(queue, fields)
+        return await execute(redis.pipeline(transaction=False).xadd(queue, fields))
+
     async def work() -> None:
-        while got := await redis.xreadgroup("g", "w", {queue: ">"}, count=CONCURRENCY):
-            assert all("n" in json.loads(fields[b"d"]) for _, fields in got[0][1])
-            await redis.xack(queue, "g", *(id for id, _ in got[0][1]))
+        ids: list[bytes] = []
+        acknowledged = 0
+        while acknowledged < JOBS:
+            pipeline = redis.pipeline(transaction=False)
+            if ids:
+                pipeline.xack(queue, "g", *ids)
+            pipeline.xreadgroup("g", "w", {queue: ">"}, count=CONCURRENCY)
+            *counts, got = await execute(pipeline)
+            acknowledged += sum(counts)
+            entries = got[0][1] if got else []
+            assert all("n" in json.loads(fields[b"d"]) for _, fields in entries)
+            ids = [id for id, _ in entries]
 
     async with importlib.import_module("redis.asyncio").Redis(port=int(port)) as redis:
         await redis.xgroup_create(queue, "g", mkstream=True)
-        sent = await send_rate(lambda job: redis.xadd(queue, {"d": json.dumps(job)}))
-        return sent, await rate(work())
+        return await send_rate(send), await rate(work())
+
+
+async def run_replicated_redis(port: str, queue: str) -> Rates:
+    return await run_redis(port, queue, replicas=1)
 
 
 async def run_nats(address: str, queue: str) -> Rates:
@@ -130,6 +156,7 @@ def main() -> None:
     parser.add_argument("parley", help="the HTTP addresses of the nodes, separated by commas")
     parser.add_argument("redis", help="the local port of Redis")
     parser.add_argument("nats", help="the addresses of the NATS servers, separated by commas")
+    parser.add_argument("--replicated-redis", help="the local port of a Redis with replicas")
     parser.add_argument("--other", help="the HTTP addresses of the nodes of another build")
     parser.add_argument("--other-library", help="the clients/python of that build")
     parser.add_argument("--rounds", type=int, default=5)
@@ -140,6 +167,8 @@ def main() -> None:
             "redis-py": (own, run_redis, arguments.redis),
             "nats-py": (own, run_nats, arguments.nats),
         }
+        if arguments.replicated_redis:
+            sides["WAITAOF"] = (own, run_replicated_redis, arguments.replicated_redis)
         if arguments.other:
             sides["other"] = (other, run_parley, arguments.other)
         rates: dict[str, list[Rates]] = {name: [] for name in sides}

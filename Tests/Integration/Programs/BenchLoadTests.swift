@@ -52,6 +52,69 @@ struct BenchLoadTests {
         }
         #expect(!passed)
     }
+
+    @Test(
+        "a request that finds nothing fails the HTTP load",
+        arguments: [
+            (HTTPWorkload.Kind.read, "404 Not Found"), (.queue, "200 OK"), (.lock, "200 OK"),
+        ])
+    func nothingFound(workload: HTTPWorkload.Kind, status: String) throws {
+        let options = HTTPOptions(
+            endpoints: [endpoint], workload: workload, connections: 1, seconds: 1)
+        let passed = try passes(HTTPLoad(options)) { _ in
+            "HTTP/1.1 \(status)\r\nContent-Length: 2\r\n\r\n{}"
+        }
+        #expect(!passed)
+    }
+
+    /// The replies of Redis 8.8 to one job.
+    private static let redisReplies = [
+        "XADD": "$3\r\n7-0\r\n",
+        "XREADGROUP": "*1\r\n*2\r\n$2\r\nq0\r\n*1\r\n*2\r\n$3\r\n7-0\r\n"
+            + "*2\r\n$4\r\ndata\r\n$16\r\n0123456789abcdef\r\n",
+        "XACK": ":1\r\n",
+        "WAITAOF": "*2\r\n:1\r\n:2\r\n",
+    ]
+
+    /// Runs jobs against a Redis with these replies. Returns the lines of each request.
+    private func runJobs(
+        replies: [String: String]
+    ) throws -> (passed: Bool, requests: [[Substring]]) {
+        let options = RedisOptions(
+            endpoints: [endpoint], work: .queue, connections: 1, seconds: 1, replicas: 1)
+        var requests: [[Substring]] = []
+        let passed = try passes(RedisLoad(options)) { request in
+            let lines = request.split(separator: "\r\n")
+            requests.append(lines)
+            return lines.compactMap { replies[String($0)] }.joined()
+        }
+        return (passed, requests)
+    }
+
+    @Test("the Redis load acknowledges each job that it receives, and waits for a replica")
+    func redisJobs() throws {
+        let (passed, requests) = try runJobs(replies: Self.redisReplies)
+        #expect(passed)
+        #expect(requests.prefix(4).map { $0[2] } == ["XADD", "XREADGROUP", "XACK", "XADD"])
+        #expect(
+            requests.dropFirst(2).first?.joined(separator: " ")
+                == "*4 $4 XACK $2 q0 $1 g $3 7-0 *4 $7 WAITAOF $1 1 $1 1 $1 0")
+    }
+
+    @Test(
+        "the Redis load stops at a command that has not done its work",
+        arguments: [
+            ("XADD", "-OOM command not allowed\r\n", 1), ("XREADGROUP", "*-1\r\n", 2),
+            ("XACK", ":0\r\n", 3), ("WAITAOF", "*2\r\n:1\r\n:0\r\n", 1),
+            ("WAITAOF", "-ERR unknown command\r\n", 1),
+        ])
+    func redisFailure(command: String, reply: String, requestCount: Int) throws {
+        var replies = Self.redisReplies
+        replies[command] = reply
+        let (passed, requests) = try runJobs(replies: replies)
+        #expect(!passed)
+        #expect(requests.count == requestCount)
+    }
 }
 
 extension Live {

@@ -12,7 +12,8 @@ package let bench = Program(
       chat      chat load over WebSocket; checks for loss, duplicates and reordering
       check     check all services on real nodes while you inject faults
       history   check that a recorded history of calls is linearizable
-      http      locks, queues and cache over HTTP; etcd and Redis for comparison
+      http      locks, queues and cache over HTTP
+      redis     the same queues and reads on Redis, for comparison
       fan-out   chat load that only counts deliveries
       nats      the same load on NATS JetStream, for comparison
       idle      idle connections to one node: memory, and whether it stays responsive
@@ -29,6 +30,7 @@ package let bench = Program(
         .load("check", CheckRun.self),
         .benchmark("history", HistoryCheck.run),
         .load("http", HTTPLoad.self),
+        .load("redis", RedisLoad.self),
         .load("fan-out", FanOutLoad<RoomClient>.self),
         .load("nats", FanOutLoad<NATSClient>.self),
         .load("idle", IdleLoad.self),

@@ -16,8 +16,8 @@ struct HTTPOptions: BenchOptions {
         Usage: parley-bench http --node HOST:PORT --work WORK [options]
 
         Sends requests over keep-alive connections, one at a time on each, and prints the
-        throughput and latency. make bench-peers runs it against nodes of
-        Parley, and against etcd and Redis if they are installed. The last line of the output is JSON.
+        throughput and latency. Every request must do its work, so read needs the cache values k0,
+        k1 and so on. The last line of the output is JSON.
 
           --node HOST:PORT   comma-separated servers; the connections are spread over them
           --work WORK        \(HTTPWorkload.Kind.allCases.map(\.rawValue).joined(separator: ", "))
@@ -86,7 +86,10 @@ private final class HTTPLoadConnection: LoadConnection {
     override func onConnected() { sendRequest(after: UnsafeRawBufferPointer(start: nil, count: 0)) }
 
     private func sendRequest(after responseBody: UnsafeRawBufferPointer) {
-        let request = workload.next(responseBody)
+        guard let request = workload.next(responseBody) else {
+            fail(responseBody)
+            return onConnected()
+        }
         sentAt = monotonicNanoseconds()
         stream?.write(request)
     }
@@ -98,9 +101,7 @@ private final class HTTPLoadConnection: LoadConnection {
         } else if bytes.position(after: "chunked") != nil {
             guard bytes.suffix(5).elementsEqual("0\r\n\r\n".utf8) else { return 0 }
         }
-        // 404 is not an error: it means an empty queue or a missing key.
-        let status = bytes.dropFirst(9).prefix(3)
-        if !status.elementsEqual("200".utf8), !status.elementsEqual("404".utf8) { fail(bytes) }
+        if !bytes.hasPrefix("HTTP/1.1 200") { fail(bytes) }
         measurement.recordResponse(sentAt: sentAt)
         sendRequest(after: UnsafeRawBufferPointer(rebasing: bytes[head...]))
         return bytes.count

@@ -1,5 +1,5 @@
-import Protocols
 import Glibc
+import Protocols
 
 /// The sequence of requests that one connection of `parley-bench http` sends.
 struct HTTPWorkload {
@@ -8,15 +8,10 @@ struct HTTPWorkload {
         case lock
         /// Writes a cache value.
         case write
-        /// Reads a cache value.
+        /// Reads a cache value, which must exist.
         case read
         /// Sends, receives and acknowledges a message: three requests.
         case queue
-        /// Writes a key to etcd through its HTTP gateway.
-        case etcd
-        /// The Redis equivalents of `read` and `queue` (on a stream), through webdis.
-        case redisRead = "redis-read"
-        case redisQueue = "redis-queue"
     }
 
     private let kind: Kind
@@ -32,45 +27,32 @@ struct HTTPWorkload {
         prng = Prng(seed: UInt64(number) + 1)
     }
 
-    /// The next request. `body` is the body of the previous response.
-    mutating func next(_ body: UnsafeRawBufferPointer) -> [UInt8] {
+    /// The next request. `body` is the body of the previous response. If that lacks the lock or the
+    /// message that was asked for, the result is nil, and the sequence begins again.
+    mutating func next(_ body: UnsafeRawBufferPointer) -> [UInt8]? {
         step += 1
-        let key = "k\(prng.below(UInt64(keys)))"
         switch kind {
         case .lock:
             // The process ID avoids locks that an earlier run left held.
             let lock = "/lock/l\(getpid())-\(number)"
-            guard step % 2 == 0, let token = text(after: #""token":""#, in: body) else {
-                step = 1
-                return request("POST", lock + "?ttl=60")
+            if step == 1 { return request("POST", lock + "?ttl=60") }
+            step = 0
+            return text(after: #""token":""#, in: body).map {
+                request("DELETE", lock + "?token=\($0)")
             }
-            return request("DELETE", lock + "?token=\(token)")
-        case .write: return request("POST", "/cache/\(key)", #"{"data":"0123456789abcdef"}"#)
-        case .read: return request("GET", "/cache/\(key)")
-        case .queue:
-            let queue = "/queue/q\(number % 16)"
-            if step % 3 == 1 { return request("POST", queue, #"{"data":"0123456789abcdef"}"#) }
-            if step % 3 == 2 { return request("GET", queue) }
-            guard let receipt = text(after: #""receipt":""#, in: body) else {
-                step = 1
-                return request("POST", queue, #"{"data":"0123456789abcdef"}"#)
-            }
-            return request("POST", queue + "/ack", #"{"receipt":"\#(receipt)"}"#)
-        case .etcd:
+        case .write:
             return request(
-                "POST", "/v3/kv/put", #"{"key":"azE=","value":"MDEyMzQ1Njc4OWFiY2RlZg=="}"#)
-        case .redisRead: return request("GET", "/GET/\(key)")
-        case .redisQueue:
-            let queue = "q\(number % 16)"
-            if step % 3 == 1 { return request("GET", "/XADD/\(queue)/*/data/0123456789abcdef") }
-            if step % 3 == 2 {
-                return request("GET", "/XREADGROUP/GROUP/g/c\(number)/COUNT/1/STREAMS/\(queue)/%3E")
+                "POST", "/cache/k\(prng.below(UInt64(keys)))", #"{"data":"0123456789abcdef"}"#)
+        case .read: return request("GET", "/cache/k\(prng.below(UInt64(keys)))")
+        case .queue:
+            // Every connection sends before it receives, so no queue is ever found empty.
+            let queue = "/queue/q\(number % 16)"
+            if step == 1 { return request("POST", queue, #"{"data":"0123456789abcdef"}"#) }
+            if step == 2 { return request("GET", queue) }
+            step = 0
+            return text(after: #""receipt":""#, in: body).map {
+                request("POST", queue + "/ack", #"{"receipt":"\#($0)"}"#)
             }
-            guard let id = text(after: #"[[""#, in: body) else {
-                step = 1
-                return request("GET", "/XADD/\(queue)/*/data/0123456789abcdef")
-            }
-            return request("GET", "/XACK/\(queue)/g/\(id)")
         }
     }
 

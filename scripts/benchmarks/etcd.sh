@@ -1,0 +1,55 @@
+# shellcheck shell=bash
+# Three members of etcd, and a load of puts over gRPC, for bench-peers.
+# shellcheck disable=SC2154,SC2034
+
+start_etcd() {
+    local node members
+    members=$(printf ',e%s' "1=http://127.0.0.1:$(port 21 1)" "2=http://127.0.0.1:$(port 22 1)" \
+        "3=http://127.0.0.1:$(port 23 1)")
+    for node in "${nodes[@]}"; do
+        etcd --name "e$node" --data-dir "$data/etcd$node" --initial-cluster "${members:1}" \
+            --listen-peer-urls "http://127.0.0.1:$(port "2$node" 1)" --log-level error \
+            --initial-advertise-peer-urls "http://127.0.0.1:$(port "2$node" 1)" \
+            --listen-client-urls "http://127.0.0.1:$(port "2$node" 0)" \
+            --advertise-client-urls "http://127.0.0.1:$(port "2$node" 0)" \
+            >"$work/etcd$node.log" 2>&1 &
+        pids[etcd$node]=$!
+    done
+    for node in "${nodes[@]}"; do wait_for "http://127.0.0.1:$(port "2$node" 0)/health"; done
+    note_version etcd etcd --version
+}
+
+etcd_status() { curl --silent --fail --data '{}' "http://127.0.0.1:$(port "2$1" 0)/v3/maintenance/status"; }
+
+etcd_leader() {
+    local node status
+    for node in "${nodes[@]}"; do
+        status=$(etcd_status "$node")
+        [[ $(json_field leader <<<"$status") != "$(json_field member_id <<<"$status")" ]] || break
+    done
+    printf '%s' "$node"
+}
+
+# etcd_puts CLIENTS: puts to the leader. As in etcd's own library, the calls share one connection.
+etcd_puts() {
+    local leader before puts TIMEFORMAT='%R %U %S'
+    leader=$(etcd_leader)
+    # gRPC's prefix with the length, and a PutRequest with the key k1 and the value.
+    printf '\0\0\0\0\x16\x0a\x02k1\x12\x10%s' "$value" >"$work/put"
+    : >"$work/puts"
+    before=$(etcd_status "$leader" | json_field revision)
+    { time h2load --clients 1 --max-concurrent-streams "$1" --duration $((seconds + 1)) --data "$work/put" \
+        --header 'content-type: application/grpc' --header 'te: trailers' --log-file "$work/puts" \
+        "http://127.0.0.1:$(port "2$leader" 0)/etcdserverpb.KV/Put" >/dev/null; } 2>"$work/time" || return
+    # A failed call has the HTTP status 200 too, but does not raise the revision.
+    puts=$(($(etcd_status "$leader" | json_field revision) - before))
+    ((puts > 0 && puts >= $(wc -l <"$work/puts"))) || die "etcd has stored only $puts of the puts"
+    # A line has the start, the status and the duration, in microseconds. The first second is the warm-up.
+    awk 'NR == 1 { start = $1 } $1 + $3 >= start + 1e6 { print $3 / 1000 }' "$work/puts" | sort -n |
+        awk -v puts="$puts" -v seconds="$seconds" -v cores="$(awk '{ print ($2 + $3) / $1 }' "$work/time")" '
+            { took[NR] = $1 }
+            END {
+                printf "{\"answers\":%d,\"per_s\":%.0f,\"p50\":%s,\"p99\":%s,\"cpu_cores\":%s}\n",
+                    puts, NR / seconds, took[int(NR * 0.5) + 1], took[int(NR * 0.99) + 1], cores
+            }'
+}
