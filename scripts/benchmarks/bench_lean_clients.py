@@ -89,7 +89,9 @@ async def run_redis(port: str, queue: str, replicas: int = 0) -> Rates:
         """One round trip, which also waits for the disks of `replicas`."""
         if not replicas:
             return list(await pipeline.execute())
-        *replies, (primaries, synced) = await pipeline.waitaof(1, replicas, 0).execute()
+        # Without WAIT, a replica is asked before it has synced, and reports up to 1 s later.
+        pipeline.wait(replicas, 0).waitaof(1, replicas, 0)
+        *replies, _, (primaries, synced) = await pipeline.execute()
         assert primaries == 1 and synced >= replicas
         return replies
 

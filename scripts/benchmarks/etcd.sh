@@ -40,7 +40,8 @@ etcd_puts() {
     before=$(etcd_status "$leader" | json_field revision)
     { time h2load --clients 1 --max-concurrent-streams "$1" --duration $((seconds + 1)) --data "$work/put" \
         --header 'content-type: application/grpc' --header 'te: trailers' --log-file "$work/puts" \
-        "http://127.0.0.1:$(port "2$leader" 0)/etcdserverpb.KV/Put" >/dev/null; } 2>"$work/time" || return
+        "http://127.0.0.1:$(port "2$leader" 0)/etcdserverpb.KV/Put" >"$work/h2load"; } 2>"$work/time" || return
+    grep -q ' 0 failed, 0 errored' "$work/h2load" || die "h2load: $(grep ^requests: "$work/h2load")"
     # A failed call has the HTTP status 200 too, but does not raise the revision.
     puts=$(($(etcd_status "$leader" | json_field revision) - before))
     ((puts > 0 && puts >= $(wc -l <"$work/puts"))) || die "etcd has stored only $puts of the puts"

@@ -2,8 +2,8 @@
 # PostgreSQL with two replicas, and a load of jobs in a table, for bench-peers.
 # shellcheck disable=SC2154,SC2034
 
-# Debian has the server's programs there.
-PATH+=$(printf ':%s' /usr/lib/postgresql/*/bin)
+# Debian has the server's programs there. Its clients are those of the newest version too.
+PATH+=:$(printf '%s\n' /usr/lib/postgresql/*/bin | sort --version-sort | tail -n 1)
 
 # as_postgres COMMAND...: replaces the shell with a command. The server refuses to run as root.
 as_postgres() {
@@ -73,18 +73,21 @@ stop_postgres() {
     done
 }
 
-# postgres_jobs CLIENTS: each deleted job counts as three requests. The rate excludes connecting.
+# postgres_jobs CLIENTS: each deleted job counts as three requests. With SKIP LOCKED, a client
+# sometimes finds none. The first two seconds are for connecting and warming up.
 postgres_jobs() {
     local TIMEFORMAT='%R %U %S'
     sql 'truncate jobs restart identity' || return
     # The table looks empty to the planner, which would otherwise scan all of its dead rows for each job.
     { time PGOPTIONS='-c enable_seqscan=off -c enable_bitmapscan=off' pgbench "${postgres[@]}" --no-vacuum \
-        --protocol prepared --client "$1" --time $((seconds + 1)) --file "$work/job.sql" postgres \
-        >"$work/pgbench" 2>&3; } 3>&2 2>"$work/time" || return
+        --protocol prepared --client "$1" --time $((seconds + 3)) --progress 1 --file "$work/job.sql" \
+        postgres >"$work/pgbench" 2>&1; } 2>"$work/time" || die "$(tail -n 1 "$work/pgbench")"
     awk -v sent="$(sql 'select last_value from jobs_id_seq')" -v left="$(sql 'select count(*) from jobs')" \
         -v cores="$(awk '{ print ($2 + $3) / $1 }' "$work/time")" '
-        /^tps = / {
+        $1 == "progress:" && $2 > 2.5 { sum += $4; count++ }
+        END {
+            if (!count || left >= sent) exit 1
             printf "{\"answers\":%d,\"per_s\":%.0f,\"cpu_cores\":%s}\n",
-                3 * (sent - left), 3 * $3 * (sent - left) / sent, cores
-        }' "$work/pgbench"
+                3 * (sent - left), 3 * sum / count * (sent - left) / sent, cores
+        }' "$work/pgbench" || die "PostgreSQL has finished no job"
 }

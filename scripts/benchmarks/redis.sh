@@ -20,7 +20,7 @@ start_redis_server() {
     redis-server --port "$(port "$2" 0)" --bind 127.0.0.1 --dir "$data/redis$2" --appendonly yes \
         --appendfsync always --save '' "${@:3}" >"$work/redis$2.log" 2>&1 &
     pids[$1]=$!
-    wait_for_redis "$2" loading:0
+    wait_for_redis "$2" $'\nloading:0'
     note_version redis-server redis-server --version
 }
 
@@ -56,5 +56,7 @@ has_waitaof() { is_at_least 7.2 redis-server; }
 # redis_load NUMBER WORK CLIENTS OPTION...
 redis_load() {
     "$programs/parley-bench" redis --node "127.0.0.1:$(port "$1" 0)" --work "$2" --connections "$3" \
-        --seconds "$seconds" "${@:4}"
+        --seconds "$seconds" "${@:4}" || return
+    # XACK deletes nothing. Growing streams would make Redis rewrite its file during the other side's turns.
+    printf 'XTRIM q%d MAXLEN 0\n' {0..15} | redis_at "$1" >/dev/null
 }

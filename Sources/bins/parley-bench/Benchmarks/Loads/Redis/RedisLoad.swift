@@ -105,7 +105,9 @@ private final class RedisConnection: LoadConnection {
     override func consume(_ bytes: UnsafeRawBufferPointer) -> Int {
         guard var end = reply.parse(bytes, from: 0) else { return 0 }
         if options.replicas > 0 {
-            guard let syncEnd = syncReply.parse(bytes, from: end) else { return 0 }
+            guard let waitEnd = syncReply.parse(bytes, from: end),
+                let syncEnd = syncReply.parse(bytes, from: waitEnd)
+            else { return 0 }
             end = syncEnd
         }
         guard isExpected else {
@@ -152,7 +154,10 @@ private final class RedisConnection: LoadConnection {
         let replicas = options.replicas
         stream?.write { bytes in
             Self.encode(words, into: &bytes)
-            if replicas > 0 { Self.encode(["WAITAOF", "1", "\(replicas)", "0"], into: &bytes) }
+            guard replicas > 0 else { return }
+            // Without WAIT, a replica is asked before it has synced, and reports up to 1 s later.
+            Self.encode(["WAIT", "\(replicas)", "0"], into: &bytes)
+            Self.encode(["WAITAOF", "1", "\(replicas)", "0"], into: &bytes)
         }
     }
 
