@@ -73,7 +73,6 @@ struct BenchLoadTests {
         "XREADGROUP": "*1\r\n*2\r\n$2\r\nq0\r\n*1\r\n*2\r\n$3\r\n7-0\r\n"
             + "*2\r\n$4\r\ndata\r\n$16\r\n0123456789abcdef\r\n",
         "XACK": ":1\r\n",
-        "WAIT": ":2\r\n",
         "WAITAOF": "*2\r\n:1\r\n:2\r\n",
     ]
 
@@ -99,8 +98,7 @@ struct BenchLoadTests {
         #expect(requests.prefix(4).map { $0[2] } == ["XADD", "XREADGROUP", "XACK", "XADD"])
         #expect(
             requests.dropFirst(2).first?.joined(separator: " ")
-                == "*4 $4 XACK $2 q0 $1 g $3 7-0 *3 $4 WAIT $1 1 $1 0 "
-                + "*4 $7 WAITAOF $1 1 $1 1 $1 0")
+                == "*4 $4 XACK $2 q0 $1 g $3 7-0 *4 $7 WAITAOF $1 1 $1 1 $1 0")
     }
 
     @Test(

@@ -105,9 +105,7 @@ private final class RedisConnection: LoadConnection {
     override func consume(_ bytes: UnsafeRawBufferPointer) -> Int {
         guard var end = reply.parse(bytes, from: 0) else { return 0 }
         if options.replicas > 0 {
-            guard let waitEnd = syncReply.parse(bytes, from: end),
-                let syncEnd = syncReply.parse(bytes, from: waitEnd)
-            else { return 0 }
+            guard let syncEnd = syncReply.parse(bytes, from: end) else { return 0 }
             end = syncEnd
         }
         guard isExpected else {
@@ -154,10 +152,9 @@ private final class RedisConnection: LoadConnection {
         let replicas = options.replicas
         stream?.write { bytes in
             Self.encode(words, into: &bytes)
-            guard replicas > 0 else { return }
-            // Without WAIT, a replica is asked before it has synced, and reports up to 1 s later.
-            Self.encode(["WAIT", "\(replicas)", "0"], into: &bytes)
-            Self.encode(["WAITAOF", "1", "\(replicas)", "0"], into: &bytes)
+            // A replica reports this sync when the next client asks, or after up to 1 s. So a lone
+            // client should send WAIT first, but that makes 128 clients slower.
+            if replicas > 0 { Self.encode(["WAITAOF", "1", "\(replicas)", "0"], into: &bytes) }
         }
     }
 
