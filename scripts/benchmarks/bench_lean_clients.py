@@ -93,7 +93,7 @@ async def run_redis(port: str, queue: str, replicas: int = 0) -> Rates:
         pipeline.wait(replicas, 0).waitaof(1, replicas, 0)
         *replies, _, (primaries, synced) = await pipeline.execute()
         assert primaries == 1 and synced >= replicas
-        return replies
+        return list(replies)
 
     async def send(job: dict[str, Any]) -> object:
         fields = {"d": json.dumps(job)}
