@@ -95,9 +95,10 @@ package final class FileExecutor {
             closeFile(name)
             _ = try openFile(name, O_CREAT | O_TRUNC, "create")
         case .append(let name, let bytes):
-            try write(bytes, to: name, mode: O_APPEND)
+            try write(bytes, to: name, at: nil)
+        case .write(let name, let offset, let bytes):
+            try write(bytes, to: name, at: offset)
         case .overwrite(let name, let bytes):
-            // Not with O_APPEND: Linux would ignore the offset and append.
             let file = try openFile(name, 0, "open", mode: 0)
             let wrote = withSpace(bytes.count) { pwrite(file, bytes, bytes.count, 0) }
             if wrote != bytes.count { throw failure("write", name) }
@@ -136,19 +137,20 @@ package final class FileExecutor {
     /// Overwrites a file with its own content. After a failed sync Linux marks the pages clean, and
     /// the next sync skips them. Rewriting marks them dirty again, so that they reach the disk.
     package func rewrite(_ name: String) throws(StorageFailure) {
-        if let bytes = content(of: name) { try write(bytes, to: name, mode: 0) }
+        if let bytes = content(of: name) { try write(bytes, to: name, at: 0) }
     }
 
-    /// Writes at the end of the file with `O_APPEND`, and otherwise at its start.
-    private func write(_ bytes: [UInt8], to name: String, mode: Int32) throws(StorageFailure) {
-        let file = try openFile(name, 0, "open", mode: mode)
+    /// Without an offset, writes at the end of the file.
+    private func write(_ bytes: [UInt8], to name: String, at offset: Int?) throws(StorageFailure) {
+        // With O_APPEND, Linux would ignore the offset.
+        let file = try openFile(name, 0, "open", mode: offset == nil ? O_APPEND : 0)
         let isComplete = bytes.withUnsafeBytes { bytes in
             transferAll(bytes.count) { done in
                 let start = bytes.baseAddress! + done
                 let rest = bytes.count - done
                 return withSpace(rest) {
-                    mode == 0
-                        ? pwrite(file, start, rest, off_t(done)) : Glibc.write(file, start, rest)
+                    guard let offset else { return Glibc.write(file, start, rest) }
+                    return pwrite(file, start, rest, off_t(offset + done))
                 }
             }
         }

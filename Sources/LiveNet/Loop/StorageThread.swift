@@ -225,7 +225,7 @@ package final class StorageThread: @unchecked Sendable {
             unsyncedBytes = 0
         case .syncDirectory:
             measurement.written = 0
-        case .create, .overwrite, .truncate, .punchHole, .rename, .delete:
+        case .create, .write, .overwrite, .truncate, .punchHole, .rename, .delete:
             break
         }
     }

@@ -8,6 +8,9 @@ public enum FileOperation: Equatable, Sendable {
     /// Creates an empty file, or truncates an existing one.
     case create(String)
     case append(String, [UInt8])
+    /// Overwrites bytes at an offset, which must not be beyond the end of the file, and appends the
+    /// rest. Until the file is synced, a machine crash may undo any of the sectors.
+    case write(String, at: Int, [UInt8])
     /// Atomically overwrites the start of the file. A machine crash may undo it until the file is
     /// synced.
     case overwrite(String, [UInt8])
@@ -22,4 +25,23 @@ public enum FileOperation: Equatable, Sendable {
     case delete(String)
     /// Makes all earlier creations, renames and deletions durable (`fsync` of the directory).
     case syncDirectory
+}
+
+extension FileOperation {
+    /// The file and the content of an `append` or a `write`, which a crash may cut short.
+    package var written: (file: String, bytes: [UInt8])? {
+        switch self {
+        case .append(let name, let bytes), .write(let name, _, let bytes): (name, bytes)
+        default: nil
+        }
+    }
+
+    /// The same `append` or `write` with other content.
+    package func writing(_ bytes: [UInt8]) -> FileOperation {
+        switch self {
+        case .append(let name, _): .append(name, bytes)
+        case .write(let name, let offset, _): .write(name, at: offset, bytes)
+        default: preconditionFailure("only an append or a write can be cut short")
+        }
+    }
 }

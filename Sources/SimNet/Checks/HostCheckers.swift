@@ -2,6 +2,7 @@
 /// gets new ones.
 package struct HostCheckers: Sendable {
     package var directory = DirectoryChecker()
+    package var logTail = LogTailChecker()
     package var compaction = CompactionChecker()
     package var blocks = BlockChecker()
     package var space = DiskSpaceChecker()

@@ -10,20 +10,32 @@
 /// Files take whole pages, and a hole frees only the pages that it covers entirely.
 package struct Disk: Sendable {
     /// The unit that a disk writes atomically.
-    static let sectorBytes = 512
+    package static let sectorBytes = 512
 
     struct File: Equatable, Sendable {
         var bytes: [UInt8] = []
         /// How many bytes at the start of the file are durable.
         var syncedLength = 0
-        /// The durable content, if it is not a prefix of `bytes`: after a truncation or an
-        /// overwrite without a sync.
+        /// The durable content after a truncation or an atomic overwrite without a sync.
         var durable: [UInt8]?
+        /// What the writes at an offset have replaced since the last sync.
+        var overwrites = Overwrites()
         /// A fault changed durable content that recovery must verify.
         var isCorrupted = false
         /// The numbers of the pages that take no space, in ascending order.
         var holes: [Int] = []
         var cache = PageCache()
+
+        /// What remains if everything since the last sync is lost.
+        var durableBytes: [UInt8] {
+            durable ?? overwrites.undone(in: Array(bytes.prefix(syncedLength)))
+        }
+
+        mutating func markDurable() {
+            syncedLength = bytes.count
+            durable = nil
+            overwrites.removeAll()
+        }
 
         func isZero(_ range: Range<Int>) -> Bool {
             range.clamped(to: bytes.indices).allSatisfy { bytes[$0] == 0 }
@@ -69,10 +81,12 @@ package struct Disk: Sendable {
     package var freeBytes: Int { max(capacity - foreignBytes - ballastBytes - usedBytes, 0) }
 
     package func hasSpace(for operation: FileOperation) -> Bool {
-        guard case .append(let name, let bytes) = operation, bytes.count + pageBytes > freeBytes
-        else { return true }
+        guard let (name, bytes) = operation.written, bytes.count + pageBytes > freeBytes else {
+            return true
+        }
         let length = read(name)?.count ?? 0
-        return (pages(length + bytes.count) - pages(length)) * pageBytes <= freeBytes
+        let start = if case .write(_, let offset, _) = operation { offset } else { length }
+        return (pages(start + bytes.count) - pages(length)) * pageBytes <= freeBytes
     }
 
     package func allocatedBytes(of name: String) -> Int? {
@@ -132,6 +146,8 @@ package struct Disk: Sendable {
         case .delete(let name) where isLostPack(name): break
         case .create(let name): create(name)
         case .append(let name, let bytes): change(name) { $0.append($1, bytes) }
+        case .write(let name, let offset, let bytes):
+            change(name) { $0.write($1, bytes, at: offset) }
         case .overwrite(let name, let bytes):
             change(name) { $0.overwrite($1, bytes) }
             files[file(name)].cache.forget(bytes.indices)
@@ -139,8 +155,7 @@ package struct Disk: Sendable {
         case .punchHole(let name, let range): change(name) { $0.punchHole($1, range) }
         case .sync(let name):
             let number = file(name)
-            files[number].syncedLength = files[number].bytes.count
-            files[number].durable = nil
+            files[number].markDurable()
         case .rename(let from, let to):
             guard let index = index(of: from) else { preconditionFailure("\(from) does not exist") }
             let number = entries[index].file
@@ -158,11 +173,11 @@ package struct Disk: Sendable {
         }
     }
 
-    /// Performs part of an append, as when a crash or a full disk cuts it short.
+    /// Performs part of an append or a write, as when a crash or a full disk cuts it short.
     package mutating func performPartially(_ operation: FileOperation, from prng: inout Prng) {
-        guard case .append(let name, let bytes) = operation, !bytes.isEmpty else { return }
+        guard let bytes = operation.written?.bytes, !bytes.isEmpty else { return }
         let count = prng.int(in: 0..<bytes.count)
-        perform(.append(name, Array(bytes[..<count])))
+        perform(operation.writing(Array(bytes[..<count])))
     }
 
     /// Keeps `usedBytes` current while `body` changes the file with the given index.
@@ -180,6 +195,18 @@ package struct Disk: Sendable {
         files[number].bytes.append(contentsOf: bytes)
     }
 
+    private mutating func write(_ number: Int, _ bytes: [UInt8], at offset: Int) {
+        let length = files[number].bytes.count
+        precondition(offset <= length, "a write at \(offset) in a file of \(length) bytes")
+        let replaced = offset..<min(offset + bytes.count, length)
+        let old = Array(files[number].bytes[replaced])
+        files[number].overwrites.record(old, at: offset)
+        files[number].bytes.replaceSubrange(replaced, with: bytes.prefix(replaced.count))
+        files[number].cache.forget(replaced)
+        if replaced.count < bytes.count { append(number, Array(bytes[replaced.count...])) }
+        if !files[number].holes.isEmpty { updateHoles(number) }
+    }
+
     private mutating func create(_ name: String) {
         let number = free.popLast() ?? files.count
         if number == files.count { files.append(File()) }
@@ -188,9 +215,7 @@ package struct Disk: Sendable {
     }
 
     private mutating func overwrite(_ number: Int, _ bytes: [UInt8]) {
-        if files[number].durable == nil {
-            files[number].durable = Array(files[number].bytes.prefix(files[number].syncedLength))
-        }
+        files[number].durable = files[number].durableBytes
         let count = min(bytes.count, files[number].bytes.count)
         files[number].bytes.replaceSubrange(0..<count, with: bytes)
     }
@@ -222,8 +247,8 @@ package struct Disk: Sendable {
             files[number].holes += pages(count)..<pages(length)
             return files[number].bytes += repeatElement(0, count: length - count)
         }
-        if length < files[number].syncedLength, files[number].durable == nil {
-            files[number].durable = Array(files[number].bytes[..<files[number].syncedLength])
+        if length < files[number].syncedLength {
+            files[number].durable = files[number].durableBytes
         }
         files[number].bytes.removeLast(files[number].bytes.count - length)
         files[number].cache.forget(length..<count)
@@ -280,19 +305,19 @@ package struct Disk: Sendable {
                 let before = ablation.faults.isEmpty ? nil : files[number].bytes
                 let previousCount = faults.count
                 damageContent(number, from: &prng, faults: &faults)
-                if let before, faults.count > previousCount,
-                    ablation.excludes(faults[previousCount])
-                {
+                if let before, faults[previousCount...].contains(where: ablation.excludes) {
                     files[number].bytes = before
-                    faults.removeLast()
+                    faults.removeSubrange(previousCount...)
                 }
             }
             if !ablation.excludes(.directoryLost) { damageNames(from: &prng, faults: &faults) }
         case .unsynced:
             for number in files.indices {
                 let file = files[number]
-                let durable = file.durable ?? Array(file.bytes.prefix(file.syncedLength))
-                if file.durable != nil || durable.count < file.bytes.count {
+                let durable = file.durableBytes
+                if file.durable != nil || !file.overwrites.isEmpty
+                    || durable.count < file.bytes.count
+                {
                     faults.append(.writeLost)
                 }
                 files[number].bytes = durable
@@ -301,8 +326,7 @@ package struct Disk: Sendable {
             entries = durableNames
         }
         for number in files.indices {
-            files[number].syncedLength = files[number].bytes.count
-            files[number].durable = nil
+            files[number].markDurable()
             updateHoles(number)
         }
         changes.removeAll()
@@ -319,6 +343,8 @@ package struct Disk: Sendable {
             faults.append(.writeLost)
             return
         }
+        let overwrites = files[number].overwrites
+        if let fault = overwrites.tear(&files[number].bytes, &prng) { faults.append(fault) }
         let synced = files[number].syncedLength
         let count = files[number].bytes.count
         guard synced < count else { return }

@@ -14,6 +14,10 @@ struct FileLengths {
         case .append(let name, let bytes):
             guard let length = lengths[name] else { return missing }
             lengths[name] = length + bytes.count
+        case .write(let name, let offset, let bytes):
+            guard let length = lengths[name] else { return missing }
+            guard (0...length).contains(offset) else { return "the file has \(length) bytes" }
+            lengths[name] = max(length, offset + bytes.count)
         case .overwrite(let name, let bytes):
             guard let length = lengths[name] else { return missing }
             guard bytes.count <= 512 else {

@@ -79,7 +79,7 @@ extension HostRun {
         }
         let affected = operations.indices.filter {
             switch operations[$0] {
-            case .create, .append, .overwrite: true
+            case .create, .append, .write, .overwrite: true
             default: !isFull
             }
         }

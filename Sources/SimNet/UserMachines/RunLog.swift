@@ -197,6 +197,8 @@ struct RunLog {
         switch operation {
         case .create(let name): "create \(name)"
         case .append(let name, let bytes): "append \(bytes.count) bytes to \(name)"
+        case .write(let name, let offset, let bytes):
+            "write \(bytes.count) bytes to \(name) at \(offset)"
         case .overwrite(let name, let bytes): "overwrite \(bytes.count) bytes of \(name)"
         case .truncate(let name, let length): "truncate \(name) to \(length)"
         case .punchHole(let name, let range): "punch a hole in \(name) at \(range)"

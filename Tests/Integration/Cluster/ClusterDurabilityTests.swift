@@ -1,4 +1,5 @@
 import Glibc
+import Protocols
 import TestTiers
 import Testing
 
@@ -37,6 +38,24 @@ extension Live {
             return node.dataDirectory + "/" + (try #require(segments.last))
         }
 
+        /// The end of the last sector of a segment that has more than fill.
+        private func writtenLength(_ segment: String) -> Int {
+            LogFill.writtenLength(of: contents(of: segment), after: 0)
+        }
+
+        @Test("the fill of a killed node's log is no damage, and a clean stop removes it")
+        func fill() throws {
+            let (cluster, room, messages) = try stoppedNode()
+            let node = cluster.nodes[0]
+            let log = try lastSegment(node)
+            #expect(contents(of: log).count > writtenLength(log) + 100_000)
+            try node.startAndServe()
+            #expect(try node.history(of: room, through: messages.count) == messages)
+            #expect(!node.logged("the end of the log is damaged"))
+            #expect(try node.terminate() == .exited(0))
+            #expect(contents(of: log).count < writtenLength(log) + 512)
+        }
+
         @Test(
             "a torn tail is truncated, and no acknowledged message is lost",
             arguments: [1, 40, 5_000])
@@ -45,7 +64,7 @@ extension Live {
             let node = cluster.nodes[0]
             let log = try lastSegment(node)
             let garbage = (0..<bytes).map { UInt8(truncatingIfNeeded: $0 &* 167 &+ 91) }
-            try write(garbage, to: log, at: contents(of: log).count)
+            try write(garbage, to: log, at: writtenLength(log))
             try node.startAndServe()
             #expect(node.logged("the end of the log is damaged and is cut"))
             #expect(try node.history(of: room, through: messages.count) == messages)
@@ -59,7 +78,7 @@ extension Live {
             let log = try lastSegment(node)
             let good = contents(of: log)
             var bad = good
-            bad[good.count / 2] ^= 0x40
+            bad[writtenLength(log) / 2] ^= 0x40
             try write(bad, to: log)
             for _ in 1...2 {
                 try node.start()

@@ -265,6 +265,9 @@ private struct FileTable {
         switch step {
         case .create(let name): bytes[name] = []
         case .append(let name, let more): bytes[name, default: []] += more
+        case .write(let name, let offset, let new):
+            let length = bytes[name]?.count ?? 0
+            bytes[name]?.replaceSubrange(offset..<min(offset + new.count, length), with: new)
         case .overwrite(let name, let new): bytes[name]?.replaceSubrange(..<new.count, with: new)
         case .truncate(let name, let length): bytes[name] = bytes[name].map { Array($0[..<length]) }
         case .punchHole(let name, let range):

@@ -88,7 +88,8 @@ struct ContractProbe: HostMachine {
         write(
             [
                 .create("draft"), .append("draft", [1, 2]), .overwrite("draft", [9]),
-                .append("draft", [3, 4, 5]), .truncate("draft", length: 3), .append("draft", [6]),
+                .append("draft", [7]), .write("draft", at: 2, [3, 4, 5]),
+                .truncate("draft", length: 3), .append("draft", [6]),
                 .sync("draft"), .syncDirectory, .rename(from: "draft", to: "edited"),
                 .create("deleted"), .delete("deleted"), .syncDirectory,
             ], &out)

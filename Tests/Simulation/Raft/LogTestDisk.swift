@@ -46,6 +46,9 @@ struct LogTestDisk {
         case .append(let name, let bytes):
             precondition(files[name] != nil, "\(name) does not exist")
             files[name]!.current += bytes
+        case .write(let name, let offset, let bytes):
+            let end = min(offset + bytes.count, files[name]!.current.count)
+            files[name]!.current.replaceSubrange(offset..<end, with: bytes)
         case .overwrite(let name, let bytes):
             files[name]!.current.replaceSubrange(0..<bytes.count, with: bytes)
         case .truncate(let name, let length):
@@ -86,7 +89,7 @@ struct LogTestDisk {
                 files[to] = unlinked[to]
             case .delete(let name):
                 if prng.chance(1, in: 2) { files[name] = unlinked[name] }
-            case .append, .overwrite, .truncate, .punchHole, .sync, .syncDirectory: break
+            case .append, .write, .overwrite, .truncate, .punchHole, .sync, .syncDirectory: break
             }
         }
         for name in names { files[name] = LogTestDisk.crashed(files[name]!, &prng) }

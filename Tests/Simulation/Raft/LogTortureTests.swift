@@ -182,6 +182,7 @@ struct LogTortureTests {
             states = [next]
             syncedCount = 1
             var writer = recovered.writer
+            writer.fillAhead(bytes: [0, 2_000, 30_000][prng.int(in: 0..<3)])
             guard perform(recovered.operations) else { return true }
             for _ in 0..<prng.int(in: 0..<40) {
                 let isRunning: Bool

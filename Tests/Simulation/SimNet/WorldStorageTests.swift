@@ -37,6 +37,26 @@ struct WorldStorageTests {
         }
     }
 
+    @Test("a power failure keeps any combination of overwritten sectors, and all after a sync")
+    func tornOverwrites() {
+        var disk = Disk()
+        disk.perform(.create("a"))
+        disk.perform(.append("a", [UInt8](repeating: 1, count: 1_536)))
+        disk.perform(.sync("a"))
+        disk.perform(.syncDirectory)
+        var prng = Prng(seed: 1)
+        func sectors(after loss: Loss) -> [UInt8] {
+            var crashed = disk
+            _ = crashed.crash(loss, from: &prng)
+            return [0, 512, 1_024].map { crashed.read("a")![$0] }
+        }
+        disk.perform(.write("a", at: 0, [UInt8](repeating: 2, count: 1_536)))
+        #expect(Set((0..<400).map { _ in sectors(after: .power) }).count == 8)
+        #expect(sectors(after: .unsynced) == [1, 1, 1])
+        disk.perform(.sync("a"))
+        #expect((0..<20).allSatisfy { _ in sectors(after: .power) == [2, 2, 2] })
+    }
+
     @Test("a hole frees only whole pages, and a copy allocates them again")
     func pages() {
         var disk = Disk(capacity: 1_024, pageBytes: 256)

@@ -78,7 +78,7 @@ struct PlantedTests {
             1520...1528,
             1530...1536,
             1540...1544,
-            1550...1570,
+            1550...1570, 1600...1604,
         ].flatMap { (range: ClosedRange<Int>) in range }
         let numbers = try Self.fileNames().compactMap { name in Int(name.prefix { $0 != "-" }) }
         #expect(numbers.sorted() == required)

@@ -105,6 +105,7 @@ private struct Cluster {
         switch operation {
         case .create(let name): files[name] = []
         case .append(let name, let bytes): files[name]! += bytes
+        case .write: preconditionFailure("a host's log is not filled ahead")
         case .overwrite(let name, let bytes):
             files[name]!.replaceSubrange(..<bytes.count, with: bytes)
         case .truncate(let name, let length): files[name]!.removeSubrange(length...)

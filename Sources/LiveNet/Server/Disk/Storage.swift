@@ -393,7 +393,10 @@ public final class Storage {
         let report = thread.takeReport()
         syncs = report.syncs
         bytesWritten = report.bytesWritten
-        if let usage = diskMonitor?.takeUsage() { onUsage?(usage) }
+        if let usage = diskMonitor?.takeUsage() {
+            writer.fillAhead(bytes: usage.logFillBytes)
+            onUsage?(usage)
+        }
         // Jobs that completed before a failure still count.
         for _ in 0..<report.backgroundJobs { perform(writer.finished(completions.removeFirst())) }
         for content in report.reads where !isClosed { readCompletions.removeFirst()(content) }

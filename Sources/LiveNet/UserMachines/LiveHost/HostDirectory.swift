@@ -63,8 +63,9 @@ struct HostDirectory {
 
     private static func names(in operation: FileOperation) -> [String] {
         switch operation {
-        case .create(let name), .append(let name, _), .overwrite(let name, _),
-            .truncate(let name, _), .punchHole(let name, _), .sync(let name), .delete(let name):
+        case .create(let name), .append(let name, _), .write(let name, _, _),
+            .overwrite(let name, _), .truncate(let name, _), .punchHole(let name, _),
+            .sync(let name), .delete(let name):
             [name]
         case .rename(let from, let to): [from, to]
         case .syncDirectory: []

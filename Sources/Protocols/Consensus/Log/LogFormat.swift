@@ -1,7 +1,7 @@
 /// The format of the write-ahead log. All integers are fixed-width and little-endian.
 ///
 /// ```
-/// segment  = header, batch, batch, ...
+/// segment  = header, batch, batch, ..., and in the last one perhaps `LogFill`
 /// header   = FileHeader("PARLEYLG"): incarnation 8, segment 8, boot 8, next batch 8, term 8,
 ///            voted 4, vote 4, start index 8, start term 8, end index 8, end term 8,
 ///            previous length 8

@@ -224,8 +224,10 @@ private struct DirectoryRecovery {
     var mark: SyncMark?
     /// The end of the last complete batch in the last segment.
     var length = 0
-    /// The length of the last segment's file.
-    var fileLength = 0
+    /// The length of the last segment without its fill.
+    var writtenLength = 0
+    /// The size of the fill that the last segment keeps.
+    var fillBytes = 0
     /// The operations that remove what a crash left incomplete.
     var cleanupOperations: [FileOperation] = []
     var tornTail = false
@@ -275,8 +277,7 @@ private struct DirectoryRecovery {
         let writer = LogWriter(
             identity: nextIdentity, mark: mark, segmentLimit: segmentLimit,
             segments: [LogWriter.Segment(number: 1, highestIndex: .zero)], guarded: 0,
-            replay: replay,
-            pendingStart: nil, snapshots: [])
+            fillBytes: 0, replay: replay, pendingStart: nil, snapshots: [])
         return RecoveryResult(
             durable: DurableState(), operations: operations, writer: writer, identity: nextIdentity,
             tornTail: false)
@@ -290,13 +291,15 @@ private struct DirectoryRecovery {
         let file = DataFile.logName(number)
         let isLast = number == listing.segments.last
         switch try replay.read(file, number: number, bytes, isLast: isLast) {
-        case .read(let length, let torn):
+        case .read(let length, let written):
             segments.append(LogWriter.Segment(number: number, highestIndex: replay.highestIndex))
             self.length = length
-            fileLength = bytes.count
-            if torn {
+            writtenLength = written
+            if written > length {
                 cleanupOperations.append(.truncate(file, length: length))
                 tornTail = true
+            } else {
+                fillBytes = bytes.count - length
             }
         case .unused where !segments.isEmpty:
             cleanupOperations.append(.delete(file))
@@ -335,8 +338,8 @@ private struct DirectoryRecovery {
         operations += sync + nextIdentity.saveOperations()
         var writer = LogWriter(
             identity: nextIdentity, mark: mark, segmentLimit: segmentLimit, segments: segments,
-            guarded: replay.recordedSyncOffset, replay: replay, pendingStart: pendingStart,
-            snapshots: listing.snapshots)
+            guarded: replay.recordedSyncOffset, fillBytes: fillBytes, replay: replay,
+            pendingStart: pendingStart, snapshots: listing.snapshots)
         if let snapshot { writer.saved(snapshot) }
         // This comes last, because the identity file must record the new boot before the log does.
         operations += writer.open()
@@ -368,9 +371,9 @@ private struct DirectoryRecovery {
         mayLackTail = true
         guard lostTail != .accept else { return }
         let file = DataFile.logName(end.segment)
-        guard mark.position <= LogPosition(segment: end.segment, offset: fileLength) else {
+        guard mark.position <= LogPosition(segment: end.segment, offset: writtenLength) else {
             // Entire batches are missing, and one of them may have held a vote.
-            throw .corrupt(file: file, offset: fileLength, reason: .shortened)
+            throw .corrupt(file: file, offset: writtenLength, reason: .shortened)
         }
         if lostTail == .refuse { throw .corrupt(file: file, offset: length, reason: .batch) }
     }

@@ -2,7 +2,8 @@
 /// `DataDirectory.recover`.
 ///
 /// A batch is accepted if it is complete and next in sequence. Anything after the last such batch
-/// of a segment is damage; the rule in `LogFormat` decides whether it is a torn tail or corruption.
+/// of a segment is damage, except for the last segment's `LogFill`. The rule in `LogFormat` decides
+/// whether damage is a torn tail or corruption.
 struct LogReplay: Equatable {
     private(set) var tail = LogTail()
     /// The surviving entries, which are consecutive and start after `base`.
@@ -47,8 +48,8 @@ struct LogReplay: Equatable {
 
     /// The result of reading a segment.
     enum Outcome: Equatable {
-        /// The segment is valid up to `length`. `torn` is true if more bytes follow.
-        case read(length: Int, torn: Bool)
+        /// The segment is valid up to `length`, and torn from there up to `written`. The rest is fill.
+        case read(length: Int, written: Int)
         /// The segment was created but never used: even its header is incomplete. The replay state
         /// is unchanged.
         case unused
@@ -88,7 +89,7 @@ struct LogReplay: Equatable {
             offset += LogFormat.batchSize + batch.length
         }
         previousLength = offset
-        return .read(length: offset, torn: offset < bytes.count)
+        return .read(length: offset, written: LogFill.writtenLength(of: bytes, after: offset))
     }
 
     /// Initializes the state from the first segment's header, and checks each later header against

@@ -50,6 +50,7 @@ public struct LogWriter: Equatable, Sendable {
     /// be created.
     private(set) var lastSync: LogPosition
     var pins = BackupPins()
+    private var fill: LogFill
 
     /// A segment's number and the highest index ever written to it.
     struct Segment: Equatable, Sendable {
@@ -92,11 +93,12 @@ public struct LogWriter: Equatable, Sendable {
 
     private var segment: UInt64 { segments[segments.count - 1].number }
 
-    /// Creates a writer that continues where `replay` ended. Everything before `end` must be
-    /// durable by the time it is used.
+    /// Creates a writer that continues where `replay` ended, before `fillBytes` of fill. Everything
+    /// before `end` must be durable by the time it is used.
     init(
         identity: DirectoryIdentity, mark: SyncMark, segmentLimit: Int, segments: [Segment],
-        guarded: Int, replay: LogReplay, pendingStart: SnapshotPoint?, snapshots: [LogIndex]
+        guarded: Int, fillBytes: Int, replay: LogReplay, pendingStart: SnapshotPoint?,
+        snapshots: [LogIndex]
     ) {
         precondition(!segments.isEmpty, "a log must have a segment")
         let length = mark.position.offset
@@ -114,11 +116,15 @@ public struct LogWriter: Equatable, Sendable {
         guardedOffset = guarded
         recordedOffset = guarded
         contentEnd = length
+        fill = LogFill(fileLength: length + fillBytes)
         tail = replay.tail
         files = replay.files
         self.pendingStart = pendingStart
         self.snapshots = snapshots
     }
+
+    /// Sets how much of the last segment is filled at a time (`LogFill`). At first, nothing is.
+    package mutating func fillAhead(bytes: Int) { fill.stepBytes = bytes }
 
     /// Appends the writes, in order, as one batch, which survives a crash entirely or not at all.
     ///
@@ -140,10 +146,15 @@ public struct LogWriter: Equatable, Sendable {
     }
 
     /// Appends an empty batch that records the synced offset. Once it is synced, damage to any
-    /// earlier byte is distinguishable from a torn tail. Call it on clean shutdown and when idle.
+    /// earlier byte is distinguishable from a torn tail. Call it on clean shutdown.
+    ///
+    /// It also removes the fill, unless the disk is so short of space that the next start may need it.
     public mutating func seal() -> [FileOperation] {
-        guard recordedOffset < contentEnd, syncedOffset >= contentEnd else { return [] }
-        return appendBatch([])
+        let step = exchange(&fill.stepBytes, with: 0)
+        defer { fill.stepBytes = step }
+        let needsSeal = recordedOffset < contentEnd && syncedOffset >= contentEnd
+        let operations = needsSeal ? appendBatch([]) : []
+        return step > 0 ? operations + fill.remove(from: name, after: offset) : operations
     }
 
     /// Writes and syncs the first batch after a restart. It records that everything recovered is
@@ -348,11 +359,11 @@ public struct LogWriter: Equatable, Sendable {
         updateTail(writes)
         tail.nextBatch += 1
         recordedOffset = synced
-        offset += size
-        if count > 0 { contentEnd = offset }
         // Reserve capacity for the sync operations that follow.
         operations.reserveCapacity(operations.count + 3)
-        operations.append(.append(name, bytes))
+        fill.write(bytes, to: name, at: offset, limit: segmentLimit, into: &operations)
+        offset += size
+        if count > 0 { contentEnd = offset }
         return operations
     }
 
@@ -402,8 +413,8 @@ public struct LogWriter: Equatable, Sendable {
 
     /// Syncs the current segment and starts the next.
     private mutating func beginSegment() -> [FileOperation] {
-        var operations: [FileOperation] = []
-        if syncedOffset < offset { operations.append(.sync(name)) }
+        var operations = fill.remove(from: name, after: offset)
+        if syncedOffset < offset || !operations.isEmpty { operations.append(.sync(name)) }
         let number = segment + 1
         let header = SegmentHeader(
             incarnation: incarnation, segment: number, boot: boot, tail: tail,
@@ -412,6 +423,7 @@ public struct LogWriter: Equatable, Sendable {
         name = DataFile.logName(number)
         segmentSeed = LogFormat.seed(incarnation: incarnation, segment: number)
         offset = SegmentHeader.size
+        fill.fileLength = offset
         syncedOffset = offset
         guardedOffset = 0
         recordedOffset = 0
@@ -432,6 +444,7 @@ public struct LogWriter: Equatable, Sendable {
 extension LogWriter {
     package func checkInvariants(_ check: inout Invariants) {
         check("only written bytes are synced", syncedOffset <= offset)
+        check("the log ends within its file", offset <= fill.fileLength)
         check("only synced bytes are guarded", guardedOffset <= syncedOffset)
         check("no mark points beyond the segment", max(recordedOffset, contentEnd) <= offset)
         check("the log does not end before its start", tail.start.index <= tail.end.index)

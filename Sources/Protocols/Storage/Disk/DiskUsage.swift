@@ -43,6 +43,13 @@ public struct DiskUsage: Equatable, Sendable {
     /// The part of the ballast that is for the log.
     public var logBallast: Int { min(DiskBudget.margin(capacity: capacity) / 2, 4 << 20) }
 
+    /// How much of the log's last segment is filled at a time: 256 KiB, and less on a small disk. That
+    /// is within what `SpaceKeeper` preallocates. Admission does not count the fill, so a disk that is
+    /// short of space gets none.
+    public var logFillBytes: Int {
+        free >= 4 * DiskBudget.margin(capacity: capacity) ? logBallast / 16 : 0
+    }
+
     /// The driver measures again after it has written this much, and at least four times a second.
     public var measurementBytes: Int { max(available / 64, logBallast / 16) }
 

@@ -27,6 +27,16 @@ extension World {
                 after: job, directory(host), segmentBytes: options.segmentBytes, stepFailures.prng))
     }
 
+    /// Call it with the operations of a log write that has just completed.
+    mutating func checkLogTail(after operations: [FileOperation], _ host: Int) {
+        // One batch, the sync and the mark.
+        guard operations.count == 3, case .write(let file, let offset, let bytes) = operations[0],
+            probe == nil, !simNodes[host].isDamaged, case let batch = offset..<offset + bytes.count,
+            hostCheckers[host].logTail.isDue(after: batch)
+        else { return }
+        report(LogTailChecker.check(batch, in: file, directory(host)))
+    }
+
     /// Tells the checkers of a request whose work has begun.
     mutating func checkRequest(_ request: StorageRequest, _ work: [StorageWork], _ host: Int) {
         switch request {

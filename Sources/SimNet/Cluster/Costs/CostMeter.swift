@@ -56,7 +56,8 @@ struct CostMeter: Sendable {
     mutating func record(_ operation: FileOperation, at now: Int64) {
         guard now >= Self.start else { return }
         switch operation {
-        case .append(_, let data), .overwrite(_, let data): bytes += data.count
+        case .append(_, let data), .write(_, _, let data), .overwrite(_, let data):
+            bytes += data.count
         case .sync, .syncDirectory: syncs += 1
         default: break
         }

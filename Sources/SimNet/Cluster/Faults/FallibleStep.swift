@@ -185,7 +185,7 @@ extension World {
         crashAndRestart(host, stepFailures.drawLoss())
     }
 
-    /// An ordinary write has three operations. A vote, a split batch or a new segment has more.
+    /// An ordinary write has three operations. A vote, a split batch, fill or a new segment adds some.
     mutating func interruptsLogWrite(_ host: Int) -> Bool {
         let isRare = simNodes[host].storage.logOperations.count > 3
         return stops(host, during: .logWrite, chance: isRare ? 16_384 : 512)

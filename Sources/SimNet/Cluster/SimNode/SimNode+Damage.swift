@@ -1,6 +1,6 @@
 // How faults damage the log and the other files that recovery verifies. `World.mayDamage` decides
 // whether they may.
-// Changes the host's disk and its last append, draws from its fault stream, and records the damage.
+// Changes the host's disk and its last write, draws from its fault stream, and records the damage.
 extension SimNode {
     /// Picks a random file, with the length up to which recovery must detect damage to it.
     func verifiedFile(logOnly: Bool, in environment: inout Environment) -> (
@@ -14,7 +14,8 @@ extension SimNode {
             switch DataFile(name: name) {
             case .log(let segment):
                 if segment < guarded.segment {
-                    files.append((name, .max))
+                    // The write in progress may be about to cut off its fill.
+                    files.append((name, storage.pendingLength(of: name) ?? .max))
                 } else if segment == guarded.segment, guarded.offset > 0 {
                     files.append((name, guarded.offset))
                 }
@@ -35,17 +36,14 @@ extension SimNode {
         return files[environment.hosts[host].faultStream.int(in: 0..<files.count)]
     }
 
-    /// The bytes of the last append overwrite older ones of the log, and zeros take their place.
+    /// The bytes of the last write overwrite older ones of the log, instead of reaching their place.
     /// Returns the two files; nil if nothing was damaged.
     mutating func misdirectWrite(in environment: inout Environment) -> (meant: String, hit: String)?
     {
         guard let target = verifiedFile(logOnly: true, in: &environment) else { return nil }
         let operations = storage.logOperations
-        guard
-            let position = operations.lastIndex(where: {
-                if case .append = $0 { true } else { false }
-            }),
-            case .append(let name, let bytes) = operations[position]
+        guard let position = operations.lastIndex(where: { $0.written != nil }),
+            let (name, bytes) = operations[position].written
         else { return nil }
         var prng = environment.hosts[host].faultStream
         let isCorrupted = environment.hosts[host].disk.misdirect(
@@ -53,7 +51,7 @@ extension SimNode {
         environment.hosts[host].faultStream = prng
         guard isCorrupted else { return nil }
         markDamaged()
-        storage.zeroAppend(at: position)
+        storage.loseOperation(at: position)
         return (name, target.name)
     }
 

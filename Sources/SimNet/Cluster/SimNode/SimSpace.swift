@@ -9,6 +9,8 @@ struct SimSpace: Sendable {
     }
 
     static var measurementPeriod: Interval { .milliseconds(250) }
+    /// Less than in production, so that short runs often reach the end of the fill.
+    private static var maxLogFillBytes: Int { 16 << 10 }
 
     private let host: Int
     /// See `Options.managesSpace`.
@@ -22,6 +24,8 @@ struct SimSpace: Sendable {
     /// The size of the node's next snapshot, once it has replayed its log.
     private var snapshotBytes: Int?
     private var bytesUntilMeasurement = 0
+    /// `DiskUsage.logFillBytes` of the newest measurement that the node has got.
+    private(set) var logFillBytes = 0
     /// The event of the write that waits for space. All other writes wait behind it.
     private(set) var blockedWrite: ScheduledKind?
 
@@ -37,6 +41,7 @@ struct SimSpace: Sendable {
         usage = nil
         snapshotBytes = nil
         bytesUntilMeasurement = 0
+        logFillBytes = 0
         blockedWrite = nil
     }
 
@@ -59,7 +64,8 @@ struct SimSpace: Sendable {
             environment.hosts[host].disk.perform(operation)
             costs?.record(operation, at: environment.now)
             switch operation {
-            case .append(_, let bytes): bytesUntilMeasurement -= bytes.count
+            case .append(_, let bytes), .write(_, _, let bytes):
+                bytesUntilMeasurement -= bytes.count
             case .syncDirectory where isShort: bytesUntilMeasurement = 0
             default: break
             }
@@ -97,7 +103,10 @@ struct SimSpace: Sendable {
     }
 
     /// The measurement that the node has not got yet.
-    mutating func takeUsage() -> DiskUsage? { exchange(&usage, with: nil) }
+    mutating func takeUsage() -> DiskUsage? {
+        if let usage { logFillBytes = min(usage.logFillBytes, Self.maxLogFillBytes) }
+        return exchange(&usage, with: nil)
+    }
 
     mutating func expectSnapshot(of bytes: Int) { snapshotBytes = bytes }
 
@@ -145,7 +154,7 @@ extension Disk: Volume {
 
     /// Releases as much ballast as the operation needs; false if that is not enough.
     fileprivate mutating func makeSpace(for operation: FileOperation, isStarting: Bool) -> Bool {
-        while !hasSpace(for: operation), case .append(_, let bytes) = operation {
+        while !hasSpace(for: operation), let bytes = operation.written?.bytes {
             let kept = min(SpaceKeeper.startBytes, capacity / 256)
             guard
                 SpaceKeeper.release(

@@ -155,10 +155,9 @@ struct SimStorage: Sendable {
         guard isBatchOpen, iterationEnd < time, !queued.isEmpty else { return }
         if case .none = writer { return }
         isBatchOpen = false
+        writer!.fillAhead(bytes: space.logFillBytes)
         logOperations = writer!.append(queued)
-        for case .append(let file, let bytes) in logOperations.reversed() {
-            lastBatch = (file, bytes)
-        }
+        lastBatch = logOperations.lazy.compactMap(\.written).first ?? lastBatch
         logOperations += writer!.syncOperations
         queued.removeAll(keepingCapacity: true)
         logToken = queuedToken
@@ -277,6 +276,7 @@ struct SimStorage: Sendable {
 
     /// Seals the log, once all other writes are complete; false if the disk is full.
     mutating func seal(in environment: inout Environment, _ costs: inout CostMeter?) -> Bool {
+        writer?.fillAhead(bytes: space.logFillBytes)
         if let seal = writer?.seal(), !seal.isEmpty, let writer {
             logOperations = seal + writer.syncOperations
             logEnd = writer.end
@@ -302,9 +302,21 @@ struct SimStorage: Sendable {
         max(writer.guarded, syncedEnds.previous ?? writer.guarded)
     }
 
-    /// Zeros take the place of an append of the log write in progress.
-    mutating func zeroAppend(at position: Int) {
-        guard case .append(let name, let bytes) = logOperations[position] else { return }
-        logOperations[position] = .append(name, [UInt8](repeating: 0, count: bytes.count))
+    /// The length to which the log write in progress truncates a segment, if it does.
+    func pendingLength(of file: String) -> Int? {
+        for case .truncate(file, let length) in logOperations { return length }
+        return nil
+    }
+
+    /// A part of the log write in progress does not arrive. It leaves the fill, or appends zeros.
+    mutating func loseOperation(at position: Int) {
+        switch logOperations[position] {
+        case .append(let name, let bytes):
+            logOperations[position] = .append(name, [UInt8](repeating: 0, count: bytes.count))
+        case .write(let name, let offset, let bytes):
+            let fill = LogFill.bytes(in: offset..<offset + bytes.count)
+            logOperations[position] = .write(name, at: offset, fill)
+        default: preconditionFailure("only an append or a write can be lost")
+        }
     }
 }

@@ -17,7 +17,9 @@ extension World {
         simNodes[host].storage.closeBatch()
         if let fault = simNodes[host].nextWriteFault.take(), failWrite(host, fault) { return }
         if !options.failingSteps.isEmpty, interruptsLogWrite(host) { return }
+        let operations = simNodes[host].storage.logOperations
         guard completeWrite(event) else { return }
+        checkLogTail(after: operations, host)
         simNodes[host].storage.endLogWrite(in: &environment)
         let token = UInt32(truncatingIfNeeded: simNodes[host].storage.logToken)
         arrive(.persisted, host, payload: token)

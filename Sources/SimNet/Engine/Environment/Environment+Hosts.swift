@@ -235,15 +235,15 @@ extension Environment {
         hosts[host].faultStream = prng
     }
 
-    /// Performs the operations before the first append, and half of that append.
+    /// Performs the operations before the first append or write, and half of that.
     private mutating func tear(_ host: Int, _ operations: [FileOperation]) {
         for operation in operations {
-            guard case .append(let name, let bytes) = operation else {
+            guard let bytes = operation.written?.bytes else {
                 hosts[host].disk.perform(operation)
                 continue
             }
             statistics.count(.writeTorn)
-            hosts[host].disk.perform(.append(name, Array(bytes.prefix(bytes.count / 2))))
+            hosts[host].disk.perform(operation.writing(Array(bytes.prefix(bytes.count / 2))))
             return
         }
     }

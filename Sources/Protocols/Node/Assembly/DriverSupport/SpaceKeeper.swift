@@ -26,8 +26,9 @@ package struct SpaceKeeper: Equatable, Sendable {
     /// Call it for every operation on the directory.
     package mutating func record(_ operation: FileOperation) {
         switch operation {
-        case .create(let name), .append(let name, _), .truncate(let name, _),
-            .punchHole(let name, _), .rename(_, let name), .delete(let name):
+        case .create(let name), .append(let name, _), .write(let name, _, _),
+            .truncate(let name, _), .punchHole(let name, _), .rename(_, let name),
+            .delete(let name):
             watch(name)
         case .overwrite, .sync, .syncDirectory: break
         }

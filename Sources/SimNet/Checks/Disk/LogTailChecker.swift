@@ -1,0 +1,63 @@
+/// Recovery tells the fill after the log from damage to the log's last batch. It follows one directory, and
+/// reports as `DirectoryChecker`.
+///
+/// That batch is the only one that no later batch vouches for, and a real fault rarely hits it at the
+/// right moment. So this checker tries faults on copies of the disk.
+package struct LogTailChecker: Sendable {
+    /// How many batches have overwritten fill.
+    private var count = 0
+    private var hasTriedSectors = false
+
+    /// Call it when a batch that has overwritten fill is synced. True if `check` is due: for an early
+    /// batch, and for the first one that spans sectors.
+    package mutating func isDue(after batch: Range<Int>) -> Bool {
+        count += 1
+        guard !hasTriedSectors, Self.firstOfSectors(batch) != nil else { return count == 2 }
+        hasTriedSectors = true
+        return true
+    }
+
+    /// `batch` is the place of that batch in `file`.
+    package static func check(_ batch: Range<Int>, in file: String, _ directory: DirectoryView)
+        -> Violation?
+    {
+        // The mark is not synced, so after a power failure it does not cover the batch.
+        let restarted = directory.diskAfterPowerFailure(Prng(seed: 0))
+        func recover(_ disk: Disk, _ range: Range<Int>, _ replacement: [UInt8]) -> RecoveryResult? {
+            var damaged = disk.read(file)
+            damaged?.replaceSubrange(range, with: replacement)
+            return try? DataDirectory.recover(
+                names: disk.listing, node: directory.id,
+                machine: MachineBoot(directory.powerLosses + 1)
+            ) { $0 == file ? damaged : disk.read($0) }
+        }
+        func violation(_ problem: String) -> Violation {
+            Violation(DirectoryChecker.name, "\(directory.id) would \(problem)")
+        }
+        guard recover(restarted, 0..<0, [])?.tornTail == false else {
+            return violation("doubt its log after a power failure now, although all is synced")
+        }
+        let zeros = [UInt8](repeating: 0, count: batch.count)
+        if recover(restarted, batch, zeros)?.durable.mayLackTail == false {
+            return violation("trust its log although the last batch reads as zeros")
+        }
+        if let sector = firstOfSectors(batch),
+            recover(restarted, sector, LogFill.bytes(in: sector))?.durable.mayLackTail == false
+        {
+            return violation("trust its log although the last batch lacks its first sector")
+        }
+        // Nothing shows what else was lost, and it may have been a vote.
+        guard recover(directory.disk, batch, LogFill.bytes(in: batch)) == nil else {
+            return violation("start although its log ends before the sync mark")
+        }
+        return nil
+    }
+
+    /// The part of a batch in its first sector; nil unless both parts are too long to equal the fill by
+    /// chance.
+    private static func firstOfSectors(_ batch: Range<Int>) -> Range<Int>? {
+        let end = (batch.lowerBound / Disk.sectorBytes + 1) * Disk.sectorBytes
+        return min(end - batch.lowerBound, batch.upperBound - end) >= 16
+            ? batch.lowerBound..<end : nil
+    }
+}

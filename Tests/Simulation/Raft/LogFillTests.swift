@@ -1,0 +1,149 @@
+import Protocols
+import Testing
+
+@testable import ParleyLog
+@testable import SimulationSupport
+
+@Suite("Write-ahead log: the fill after the last batch")
+struct LogFillTests {
+    private let name = DataFile.logName(1)
+    private let step = 16_384
+
+    /// A log whose last batch has entry 2, spans sectors and has overwritten fill. `staleMark` is the
+    /// same disk with the sync mark from before that batch, as a power failure may leave it.
+    private func filled(segmentLimit: Int = 1 << 20) throws -> (
+        disk: LogTestDisk, staleMark: LogTestDisk, writer: LogWriter, last: Range<Int>
+    ) {
+        var disk = LogTestDisk.formatted()
+        var writer = try disk.start(segmentLimit: segmentLimit, machine: 7).writer
+        writer.fillAhead(bytes: step)
+        disk.commit(&writer, LogWrite(hardState: HardState(term: Term(1)), entries: [logEntry(1)]))
+        let (start, mark) = (writer.end.offset, disk.read(DataFile.syncMarkName)!)
+        disk.commit(&writer, LogWrite(entries: [logEntry(2, bytes: 1_500)]))
+        var staleMark = disk
+        staleMark.overwrite(DataFile.syncMarkName, mark)
+        return (disk, staleMark, writer, start..<writer.end.offset)
+    }
+
+    private func replacing(_ range: Range<Int>, with bytes: [UInt8], on disk: LogTestDisk)
+        -> LogTestDisk
+    {
+        var (disk, content) = (disk, disk.read(name)!)
+        content.replaceSubrange(range, with: bytes)
+        disk.overwrite(name, content)
+        return disk
+    }
+
+    @Test("small batches change the file's length only once per step")
+    func steps() throws {
+        var (disk, _, writer, _) = try filled()
+        var lengths: Set<Int> = []
+        for index in UInt64(3)...100 {
+            disk.commit(&writer, LogWrite(entries: [logEntry(index, bytes: 400)]))
+            lengths.insert(disk.read(name)!.count)
+        }
+        #expect(lengths.count == writer.end.offset / step + 1)
+        #expect(try disk.recover().durable.entries.count == 100)
+    }
+
+    @Test("no fill follows a large batch, or goes beyond the segment's limit")
+    func limits() throws {
+        var (disk, _, writer, _) = try filled()
+        disk.commit(&writer, LogWrite(entries: [logEntry(3, bytes: step)]))
+        #expect(disk.read(name)?.count == writer.end.offset)
+        #expect(try filled(segmentLimit: 5_000).disk.read(name)?.count == 5_000)
+    }
+
+    @Test("fill is no torn tail after a power failure, and the next boot uses it")
+    func powerFailure() throws {
+        var disk = try filled().staleMark
+        let length = disk.read(name)!.count
+        let found = try disk.start(machine: 8, lostTail: .repairFromPeers)
+        #expect(found.durable.entries.count == 2 && !found.tornTail && !found.durable.mayLackTail)
+        var writer = found.writer
+        disk.commit(&writer, LogWrite(entries: [logEntry(3)]))
+        #expect(disk.read(name)?.count == length && length > writer.end.offset)
+        #expect(try disk.recover().durable.entries.count == 3)
+    }
+
+    @Test("a last batch that lacks any of its sectors, or reads as zeros, is noticed")
+    func damage() throws {
+        let (_, disk, _, last) = try filled()
+        let sectors = stride(from: 0, to: last.upperBound, by: 512).map {
+            last.clamped(to: $0..<$0 + 512)
+        }
+        var damaged = [replacing(last, with: last.map { _ in 0 }, on: disk)]
+        // Each bit of the mask is a lost sector. If all are lost, only the mark can tell.
+        for mask in 1..<(1 << sectors.count) - 1 {
+            let lost = sectors.indices.filter { mask >> $0 & 1 == 1 }.map { sectors[$0] }
+            damaged.append(lost.reduce(disk) { replacing($1, with: LogFill.bytes(in: $1), on: $0) })
+        }
+        #expect(damaged.count == 15)
+        for var disk in damaged {
+            let found = try disk.start(machine: 8, lostTail: .repairFromPeers)
+            #expect(found.durable.entries == [logEntry(1)] && found.durable.mayLackTail)
+            #expect(disk.read(name)?.count == found.writer.end.offset)
+        }
+    }
+
+    @Test("a flipped bit in the last batch is repaired, even if the batch ends like the fill")
+    func flipped() throws {
+        var (disk, _, writer, last) = try filled()
+        let end = last.upperBound + logBatchSize + 9 + 25 + 20
+        let entry = Entry(
+            index: LogIndex(3), term: Term(1), stamp: .zero, kind: .command,
+            payload: LogFill.bytes(in: end - 20..<end))
+        disk.commit(&writer, LogWrite(entries: [entry]))
+        #expect(writer.end.offset == end)
+        let type = last.upperBound + 8
+        let found = try replacing(type..<type + 1, with: [0], on: disk).recover(
+            machine: 7, lostTail: .repairFromPeers)
+        #expect(found.durable.entries.count == 2 && found.durable.mayLackTail)
+    }
+
+    @Test("a log that has fill before its sync mark is refused")
+    func shortened() throws {
+        let (disk, _, _, last) = try filled()
+        for end in [last.lowerBound, 1_024] {
+            let lost = end..<last.upperBound
+            #expect(throws: RecoveryError.corrupt(file: name, offset: end, reason: .shortened)) {
+                try replacing(lost, with: LogFill.bytes(in: lost), on: disk).recover(
+                    machine: 7, lostTail: .repairFromPeers)
+            }
+        }
+    }
+
+    @Test("a power failure while the next segment begins loses nothing")
+    func nextSegment() throws {
+        var (disk, _, writer, last) = try filled()
+        _ = writer.closeSegment()
+        let steps = writer.append([LogWrite(entries: [logEntry(3)])]) + writer.syncOperations
+        var prng = Prng(seed: 1)
+        for count in steps.indices {
+            for _ in 0..<10 {
+                var interrupted = disk
+                interrupted.perform(Array(steps[..<count]))
+                interrupted.crash(&prng)
+                #expect(try interrupted.recover().durable.entries.count >= 2, "after \(count)")
+            }
+        }
+        disk.perform(steps)
+        #expect(disk.read(name)?.count == last.upperBound)
+    }
+
+    @Test("a clean shutdown leaves no fill, unless space is short", arguments: [false, true])
+    func shutdown(isShort: Bool) throws {
+        var (disk, _, writer, _) = try filled()
+        if isShort { writer.fillAhead(bytes: 0) }
+        disk.perform(writer.seal())
+        #expect((disk.read(name)!.count > writer.end.offset) == isShort)
+    }
+
+    @Test("the fill is 256 KiB, less on a small disk, and nothing on one that is short of space")
+    func size() {
+        #expect(DiskUsage(capacity: 100 << 30, free: 256 << 20).logFillBytes == 256 << 10)
+        #expect(DiskUsage(capacity: 100 << 30, free: 255 << 20).logFillBytes == 0)
+        #expect(DiskUsage(capacity: 16 << 20, free: 8 << 20).logFillBytes == 64 << 10)
+        #expect(DiskUsage(capacity: 16 << 20, free: 7 << 20).logFillBytes == 0)
+    }
+}
