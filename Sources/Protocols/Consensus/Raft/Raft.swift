@@ -37,6 +37,8 @@ public struct Raft: Machine {
         case snapshotTaken(Snapshot)
         /// A new link to the peer was opened. Messages in flight on the old one are lost.
         case peerUp(NodeID)
+        /// The link to the peer has closed, as it does when the peer's process ends.
+        case peerDown(NodeID)
         /// Transfers leadership to this node or, if nil, to the active voter with the highest match
         /// index.
         case transfer(NodeID?)
@@ -130,6 +132,8 @@ public struct Raft: Machine {
     package var prng: Prng
     var electionDeadline: Instant
     package var lastLeaderContact: Instant?
+    /// The link to the leader has closed since that contact.
+    var hasLostLeaderLink = false
     var flushAt: Instant?
     // Durability
     package var durability: Durability
@@ -263,6 +267,7 @@ public struct Raft: Machine {
         case .snapshotSaved(let token): onSnapshotSaved(token, &step)
         case .snapshotTaken(let snapshot): onSnapshotTaken(snapshot, &step)
         case .peerUp(let peer): onPeerUp(peer, &step)
+        case .peerDown(let peer): onPeerDown(peer, step.now)
         case .transfer(let target): onTransfer(to: target, &step)
         case .changeMembers(let payload): onChangeMembers(payload, &step)
         case .rejoined(let index): onRejoined(at: index)

@@ -27,4 +27,9 @@ public struct RaftConfiguration: Equatable, Sendable {
     public var trailingBytes = 4 << 20
 
     public init() {}
+
+    /// The minimum election timeout of a follower whose link to the leader has closed.
+    var closedLinkTimeout: Interval { electionLower / 2 }
+    /// How long a leader can have been deposed without knowing it.
+    package var maxDeposedTime: Interval { electionUpper - closedLinkTimeout }
 }

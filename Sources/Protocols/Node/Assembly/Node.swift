@@ -104,6 +104,7 @@ public struct Node: Machine {
         case .peerDown(let peer):
             base.peering.forget(peer)
             base.stepStorage(.peerDown(peer))
+            base.stepRaft(.peerDown(peer))
             agents.images.onLinkChanged(peer)
         case .peer(let peer, .hello(let hello)): base.onHello(hello, from: peer)
         case .peer(let peer, .raft(let message)): base.onRaftMessage(message, from: peer)

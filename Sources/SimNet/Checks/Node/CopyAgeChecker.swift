@@ -43,9 +43,8 @@ package struct CopyAgeChecker: Checker {
             guard applied.index == node.raft.commitIndex, applied.term == node.raft.term else {
                 return nil
             }
-            // A leader may have been deposed this long ago without knowing it.
-            let age = node.raft.configuration.electionLower
-            return asOf == now - age ? nil : "not as old as an election timeout, although it leads"
+            return asOf == now - node.raft.configuration.maxDeposedTime
+                ? nil : "not as old as that of a deposed leader can be"
         }
         var known = nodes[id].term == node.raft.term ? nodes[id] : Contacts(term: node.raft.term)
         defer { nodes[id] = known }

@@ -14,7 +14,22 @@ extension Raft {
     func hasRecentLeader(_ now: Instant) -> Bool {
         if role == .leader { return true }
         guard leader != nil, let contact = lastLeaderContact else { return false }
-        return now - contact < configuration.electionLower
+        return now - contact
+            < (hasLostLeaderLink ? configuration.closedLinkTimeout : configuration.electionLower)
+    }
+
+    /// A follower whose link to the leader closes campaigns sooner, but not before the read leases have
+    /// expired. If only that link has failed, the other voters refuse its pre-vote.
+    ///
+    /// All followers of a dead leader get here at once, so they take turns in the order of their IDs.
+    /// Even the first one waits a little, because the others may have had a later heartbeat.
+    mutating func onPeerDown(_ peer: NodeID, _ now: Instant) {
+        guard role == .follower, peer == leader, let contact = lastLeaderContact else { return }
+        hasLostLeaderLink = true
+        let start = max(now, contact + configuration.closedLinkTimeout, leases.voteBlockedUntil)
+        let turn = configuration.electionLower / 8
+        let earlierVoters = quorum.voters.count { $0 < id && $0 != peer }
+        electionDeadline = min(electionDeadline, start + turn / 4 + turn * Int64(earlierVoters))
     }
 
     // MARK: Role changes

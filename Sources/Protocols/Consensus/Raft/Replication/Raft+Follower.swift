@@ -11,6 +11,7 @@ extension Raft {
             resetElectionTimer(step.now)
         }
         lastLeaderContact = step.now
+        hasLostLeaderLink = false
     }
 
     mutating func onAppend(_ request: AppendRequest, from sender: NodeID, _ step: inout Step) {

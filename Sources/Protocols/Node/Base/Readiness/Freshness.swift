@@ -38,8 +38,7 @@ extension NodeBase {
             guard state.applied.index == raft.commitIndex, state.applied.term == raft.term else {
                 return
             }
-            // A leader hears from a majority at least this often.
-            freshness.markCurrent(asOf: now - raft.configuration.electionLower)
+            freshness.markCurrent(asOf: now - raft.configuration.maxDeposedTime)
         } else {
             // A heartbeat alone does not reveal the leader's commit index.
             if raft.lastLeaderContact == now, raft.leaderCommit > .zero {
