@@ -109,6 +109,7 @@ public enum JSONSyntax {
         private mutating func string() throws(Fault) {
             guard take("\"") else { throw .malformed }
             while true {
+                offset = [UInt8].endOfPlainRun(UnsafeRawBufferPointer(bytes), from: offset)
                 let byte = next
                 guard byte >= 0x20 else { throw .malformed }
                 offset += 1

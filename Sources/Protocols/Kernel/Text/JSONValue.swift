@@ -105,7 +105,7 @@ extension [UInt8] {
 
     /// The offset of the first byte that needs escaping. Checks eight bytes at a time.
     @inline(__always)
-    private static func endOfPlainRun(_ text: UnsafeRawBufferPointer, from start: Int) -> Int {
+    static func endOfPlainRun(_ text: UnsafeRawBufferPointer, from start: Int) -> Int {
         // Flipping bit 1 turns a quote into 0x20, just above the control characters.
         @inline(__always) func isPlain(wordAt offset: Int) -> Bool {
             let ones: UInt64 = 0x0101_0101_0101_0101
