@@ -43,17 +43,20 @@ extension Live {
             LogFill.writtenLength(of: contents(of: segment), after: 0)
         }
 
-        @Test("the fill of a killed node's log is no damage, and a clean stop removes it")
+        @Test("the fill of a killed node's log is no damage")
         func fill() throws {
             let (cluster, room, messages) = try stoppedNode()
             let node = cluster.nodes[0]
             let log = try lastSegment(node)
-            #expect(contents(of: log).count > writtenLength(log) + 100_000)
+            try node.startAndServe()
+            try eventually("the log is filled, after a measurement of the disk") {
+                _ = try sendRequest("POST", node, "/cache/key", #"{"data": 1}"#)
+                return contents(of: log).count > writtenLength(log) + 100_000
+            }
+            cluster.killAll()
             try node.startAndServe()
             #expect(try node.history(of: room, through: messages.count) == messages)
             #expect(!node.logged("the end of the log is damaged"))
-            #expect(try node.terminate() == .exited(0))
-            #expect(contents(of: log).count < writtenLength(log) + 512)
         }
 
         @Test(

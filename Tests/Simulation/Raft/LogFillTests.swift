@@ -51,7 +51,7 @@ struct LogFillTests {
         var (disk, _, writer, _) = try filled()
         disk.commit(&writer, LogWrite(entries: [logEntry(3, bytes: step)]))
         #expect(disk.read(name)?.count == writer.end.offset)
-        #expect(try filled(segmentLimit: 5_000).disk.read(name)?.count == 5_000)
+        #expect(try filled(segmentLimit: 5_000).disk.read(name)?.count == 4_605)
     }
 
     @Test("fill is no torn tail after a power failure, and the next boot uses it")
@@ -66,24 +66,61 @@ struct LogFillTests {
         #expect(try disk.recover().durable.entries.count == 3)
     }
 
-    @Test("a last batch that lacks any of its sectors, or reads as zeros, is noticed")
-    func damage() throws {
-        let (_, disk, _, last) = try filled()
+    @Test("a write that lacks any of its sectors is dropped without a repair")
+    func torn() throws {
+        let (_, intact, _, last) = try filled()
         let sectors = stride(from: 0, to: last.upperBound, by: 512).map {
             last.clamped(to: $0..<$0 + 512)
         }
-        var damaged = [replacing(last, with: last.map { _ in 0 }, on: disk)]
-        // Each bit of the mask is a lost sector. If all are lost, only the mark can tell.
-        for mask in 1..<(1 << sectors.count) - 1 {
-            let lost = sectors.indices.filter { mask >> $0 & 1 == 1 }.map { sectors[$0] }
-            damaged.append(lost.reduce(disk) { replacing($1, with: LogFill.bytes(in: $1), on: $0) })
-        }
-        #expect(damaged.count == 15)
-        for var disk in damaged {
+        #expect(sectors.count == 4)
+        // Each bit of the mask is a lost sector.
+        for mask in 1..<16 {
+            var disk = sectors.indices.filter { mask >> $0 & 1 == 1 }.reduce(intact) {
+                replacing(sectors[$1], with: LogFill.bytes(in: sectors[$1]), on: $0)
+            }
             let found = try disk.start(machine: 8, lostTail: .repairFromPeers)
-            #expect(found.durable.entries == [logEntry(1)] && found.durable.mayLackTail)
-            #expect(disk.read(name)?.count == found.writer.end.offset)
+            #expect(found.durable.entries == [logEntry(1)] && !found.durable.mayLackTail)
+            let end = found.writer.end.offset
+            #expect(LogFill.writtenLength(of: disk.read(name)!, after: end) == end)
         }
+    }
+
+    @Test("so is one that the file's length has not followed, but not a file cut elsewhere")
+    func beyondFill() throws {
+        var (disk, _, writer, _) = try filled()
+        let length = disk.read(name)!.count
+        disk.perform(writer.append([LogWrite(entries: [logEntry(3, bytes: 2 * step)])]))
+        for cut in [length, length + 3, length + 100] {
+            let found = try replacing(cut..<writer.end.offset, with: [], on: disk).recover(
+                machine: 8, lostTail: .repairFromPeers)
+            #expect(found.durable.entries.count == 2)
+            #expect(found.durable.mayLackTail == (cut != length))
+        }
+    }
+
+    @Test("zeros or a flipped bit in the last batch are noticed after a power failure")
+    func damage() throws {
+        let (_, disk, _, last) = try filled()
+        let content = disk.read(name)!
+        let zeroed = [last, 512..<1_024].map { replacing($0, with: $0.map { _ in 0 }, on: disk) }
+        let flipped = stride(from: last.lowerBound, to: last.upperBound, by: 13).map {
+            replacing($0..<$0 + 1, with: [content[$0] ^ 4], on: disk)
+        }
+        for damaged in zeroed + flipped {
+            let found = try damaged.recover(machine: 8, lostTail: .repairFromPeers)
+            #expect(found.durable.entries == [logEntry(1)] && found.durable.mayLackTail)
+        }
+    }
+
+    @Test("the mark is synced once, when the log has been idle for a tick")
+    func markSync() {
+        var syncer = MarkSyncer()
+        var ticks: [[FileOperation]] = []
+        for isWriting in [false, true, true, false, false] {
+            if isWriting { syncer.record(.write(name, at: 0, [1])) }
+            ticks.append(syncer.tick())
+        }
+        #expect(ticks == [[], [], [], [.sync(DataFile.syncMarkName)], []])
     }
 
     @Test("a flipped bit in the last batch is repaired, even if the batch ends like the fill")

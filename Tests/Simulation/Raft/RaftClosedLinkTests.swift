@@ -38,13 +38,43 @@ struct RaftClosedLinkTests {
         #expect(elected.role == .leader && elected.term == term.next)
     }
 
+    @Test(
+        "a follower that heard the leader later, and has the shorter log, delays the election little"
+    )
+    func lagging() throws {
+        var (net, leader, followers) = try cluster()
+        net.cut(leader, followers[1])
+        net.propose(leader, [1])
+        net.deliver()
+        net.isolate(leader)
+        net.step(followers[0], .peerDown(node(leader)))
+        net.run(40)
+        let late = message(net[leader].term.rawValue, heartbeat())
+        net.step(followers[1], .message(node(leader), late))
+        net.step(followers[1], .peerDown(node(leader)))
+        net.run(330)
+        #expect(net[followers[0]].role == .leader)
+    }
+
+    @Test("a link that closes after a long pause has time to reconnect")
+    func paused() throws {
+        var (net, leader, followers) = try cluster()
+        let slot = Int(followers[0]) - 1
+        net.now = net.now + .seconds(5)
+        net.members[slot].extendTimeouts(by: .seconds(5), at: net.now)
+        net.step(followers[0], .peerDown(node(leader)))
+        #expect(try #require(net[followers[0]].deadline) > net.now + .milliseconds(100))
+    }
+
     @Test("a leader that has lost only one link stays")
     func oneLink() throws {
         var (net, leader, followers) = try cluster()
         let term = net[leader].term
         net.cut(leader, followers[0])
         net.step(followers[0], .peerDown(node(leader)))
+        let deadline = net[followers[1]].deadline
         net.step(followers[1], .peerDown(node(followers[0])))
+        #expect(net[followers[1]].deadline == deadline)
         net.run(3_000)
         #expect(net.leaders == [leader] && net[leader].term == term)
     }

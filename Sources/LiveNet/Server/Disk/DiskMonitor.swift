@@ -3,7 +3,8 @@ import Glibc
 import LiveLoop
 import Protocols
 
-/// Runs a `SpaceKeeper` on the data directory's file system, with the file `ballast`.
+/// Runs a `SpaceKeeper` on the data directory's file system, with the file `ballast`, and a
+/// `MarkSyncer`.
 final class DiskMonitor: SpaceManager, @unchecked Sendable {
     // `latest` and `snapshotBytes` are guarded by the monitor; the storage thread owns the rest.
 
@@ -15,6 +16,7 @@ final class DiskMonitor: SpaceManager, @unchecked Sendable {
     private var snapshotBytes: Int?
     fileprivate var ballast: Int32 = -1
     private var keeper = SpaceKeeper()
+    private var markSyncer = MarkSyncer()
     private var hasUnsyncedRelease = false
 
     init(path: String) { self.path = path }
@@ -29,9 +31,14 @@ final class DiskMonitor: SpaceManager, @unchecked Sendable {
 
     // MARK: On the storage thread
 
-    func record(_ operation: FileOperation) { keeper.record(operation) }
+    func record(_ operation: FileOperation) {
+        keeper.record(operation)
+        markSyncer.record(operation)
+    }
 
     func measure(_ executor: FileExecutor, _ reason: MeasurementReason) -> Int {
+        // Nothing depends on this sync, so its failure need not stop the node.
+        if reason == .periodic { try? executor.perform(markSyncer.tick()) }
         var volume = LiveVolume(disk: self, executor: executor)
         let expected = monitor.locked { snapshotBytes }
         guard let usage = keeper.measure(&volume, reason, snapshotBytes: expected) else {
@@ -95,6 +102,8 @@ private struct LiveVolume: Volume {
         let file = open("\(executor.path)/\(name)", O_WRONLY | O_CLOEXEC)
         guard file >= 0 else { return }
         fallocate(file, FALLOC_FL_KEEP_SIZE, off_t(range.lowerBound), off_t(range.count))
+        // Without a journal, the inode could otherwise outlive a power failure that its new extents do not.
+        fsync(file)
         close(file)
     }
 

@@ -41,6 +41,7 @@ extension LiveNode {
         usage.holdsImages = images.sharesDataDisk
         let wasFull = isDiskFull
         step(.diskUsage(usage))
+        storage.fillAhead(bytes: withNode { $0.logFillBytes })
         if let bytes = withNode({ $0.expectedSnapshotBytes }) {
             storage.diskMonitor?.expectSnapshot(of: bytes)
         }

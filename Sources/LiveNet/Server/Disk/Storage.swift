@@ -221,6 +221,9 @@ public final class Storage {
         pendingWrites.append((write, token))
     }
 
+    /// See `LogWriter.fillAhead`.
+    func fillAhead(bytes: Int) { writer.fillAhead(bytes: bytes) }
+
     /// Makes a snapshot durable. Log writes continue in the meantime.
     public func saveSnapshot(_ snapshot: Snapshot, _ token: PersistToken) {
         precondition(!isClosed)
@@ -393,10 +396,7 @@ public final class Storage {
         let report = thread.takeReport()
         syncs = report.syncs
         bytesWritten = report.bytesWritten
-        if let usage = diskMonitor?.takeUsage() {
-            writer.fillAhead(bytes: usage.logFillBytes)
-            onUsage?(usage)
-        }
+        if let usage = diskMonitor?.takeUsage() { onUsage?(usage) }
         // Jobs that completed before a failure still count.
         for _ in 0..<report.backgroundJobs { perform(writer.finished(completions.removeFirst())) }
         for content in report.reads where !isClosed { readCompletions.removeFirst()(content) }

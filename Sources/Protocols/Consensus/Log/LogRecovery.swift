@@ -231,6 +231,8 @@ private struct DirectoryRecovery {
     /// The operations that remove what a crash left incomplete.
     var cleanupOperations: [FileOperation] = []
     var tornTail = false
+    /// The torn tail may also be damage to a batch that was synced.
+    var mayBeDamaged = false
     var mayLackTail = false
 
     /// If the mark is damaged (nil), assume the worst: it may have recorded that entries are
@@ -291,13 +293,14 @@ private struct DirectoryRecovery {
         let file = DataFile.logName(number)
         let isLast = number == listing.segments.last
         switch try replay.read(file, number: number, bytes, isLast: isLast) {
-        case .read(let length, let written):
+        case .read(let length, let written, let isUnfinished):
             segments.append(LogWriter.Segment(number: number, highestIndex: replay.highestIndex))
             self.length = length
             writtenLength = written
             if written > length {
                 cleanupOperations.append(.truncate(file, length: length))
                 tornTail = true
+                mayBeDamaged = !isUnfinished
             } else {
                 fillBytes = bytes.count - length
             }
@@ -365,7 +368,7 @@ private struct DirectoryRecovery {
         defer { if lostTail == .accept { mayLackTail = false } }
         guard let mark, mark.position > end else {
             // If the mark is exact, nothing after it was ever synced.
-            if tornTail, machine == nil || mark?.machine != machine { mayLackTail = true }
+            if mayBeDamaged, machine == nil || mark?.machine != machine { mayLackTail = true }
             return
         }
         mayLackTail = true

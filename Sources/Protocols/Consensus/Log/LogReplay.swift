@@ -49,7 +49,8 @@ struct LogReplay: Equatable {
     /// The result of reading a segment.
     enum Outcome: Equatable {
         /// The segment is valid up to `length`, and torn from there up to `written`. The rest is fill.
-        case read(length: Int, written: Int)
+        /// `isUnfinished` says that the torn bytes were certainly never synced.
+        case read(length: Int, written: Int, isUnfinished: Bool)
         /// The segment was created but never used: even its header is incomplete. The replay state
         /// is unchanged.
         case unused
@@ -89,7 +90,11 @@ struct LogReplay: Equatable {
             offset += LogFormat.batchSize + batch.length
         }
         previousLength = offset
-        return .read(length: offset, written: LogFill.writtenLength(of: bytes, after: offset))
+        let records = BatchHeader(bytes, at: offset, segmentSeed: seed)?.length ?? 0
+        return .read(
+            length: offset, written: LogFill.writtenLength(of: bytes, after: offset),
+            isUnfinished: LogFill.isUnfinished(
+                offset..<offset + LogFormat.batchSize + records, in: bytes))
     }
 
     /// Initializes the state from the first segment's header, and checks each later header against

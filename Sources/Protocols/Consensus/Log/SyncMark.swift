@@ -9,8 +9,8 @@ public struct MachineBoot: Equatable, Sendable {
 /// Records how far the log was synced, in a small file next to it.
 ///
 /// Damage to the last synced batch looks like a torn write, because no later batch records that it
-/// was synced. The mark does record it. It is overwritten after each sync and is never synced
-/// itself:
+/// was synced. The mark does record it. It is overwritten after each sync, and no
+/// acknowledgment waits until it is durable itself:
 ///
 /// ```
 /// the process crashed:     the mark is exact; data after it was never acknowledged

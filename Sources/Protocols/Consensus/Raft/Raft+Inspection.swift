@@ -65,7 +65,7 @@ extension Raft {
     /// True if an immediate tick is due, to write and send what was batched.
     public var wantsFlush: Bool { flushAt != nil }
 
-    /// True for a follower whose last contact with a leader was less than `electionLower` ago.
+    /// True for a follower that has heard from a leader too recently to help elect another.
     public func followsLiveLeader(at now: Instant) -> Bool {
         role != .leader && hasRecentLeader(now)
     }

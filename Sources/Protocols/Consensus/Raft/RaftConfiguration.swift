@@ -30,6 +30,8 @@ public struct RaftConfiguration: Equatable, Sendable {
 
     /// The minimum election timeout of a follower whose link to the leader has closed.
     var closedLinkTimeout: Interval { electionLower / 2 }
+    /// The time between the pre-votes of two such followers.
+    var campaignTurn: Interval { electionLower / 8 }
     /// How long a leader can have been deposed without knowing it.
     package var maxDeposedTime: Interval { electionUpper - closedLinkTimeout }
 }

@@ -38,6 +38,8 @@ public struct ClusterFeature: Sendable {
     public static let imageDiskReports = Self(version: 29)
     /// Every member has marked its image directory, so one without a mark may be another cluster's.
     public static let directoryMarks = Self(version: 29)
+    /// No member is rolled back to a program that takes the log's `LogFill` for damage.
+    public static let logFill = Self(version: 29)
     /// A run of a schedule that finds its queue full stays due. Before, it is skipped.
     public static let heldRuns = Self(version: 29)
     /// Every member records what it has written to a list in Redis; see `RedisListScript`.

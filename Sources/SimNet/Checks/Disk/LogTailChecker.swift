@@ -1,4 +1,4 @@
-/// Recovery tells the fill after the log from damage to the log's last batch. It follows one directory, and
+/// Recovery tells fill and torn writes from damage to the log's last batch. It follows one directory, and
 /// reports as `DirectoryChecker`.
 ///
 /// That batch is the only one that no later batch vouches for, and a real fault rarely hits it at the
@@ -12,7 +12,7 @@ package struct LogTailChecker: Sendable {
     /// batch, and for the first one that spans sectors.
     package mutating func isDue(after batch: Range<Int>) -> Bool {
         count += 1
-        guard !hasTriedSectors, Self.firstOfSectors(batch) != nil else { return count == 2 }
+        guard !hasTriedSectors, !Self.split(batch).isEmpty else { return count == 2 }
         hasTriedSectors = true
         return true
     }
@@ -34,17 +34,21 @@ package struct LogTailChecker: Sendable {
         func violation(_ problem: String) -> Violation {
             Violation(DirectoryChecker.name, "\(directory.id) would \(problem)")
         }
-        guard recover(restarted, 0..<0, [])?.tornTail == false else {
-            return violation("doubt its log after a power failure now, although all is synced")
+        guard let intact = recover(restarted, 0..<0, []), !intact.tornTail else {
+            return violation("find its log torn after a power failure now, although all is synced")
         }
         let zeros = [UInt8](repeating: 0, count: batch.count)
-        if recover(restarted, batch, zeros)?.durable.mayLackTail == false {
-            return violation("trust its log although the last batch reads as zeros")
-        }
-        if let sector = firstOfSectors(batch),
-            recover(restarted, sector, LogFill.bytes(in: sector))?.durable.mayLackTail == false
+        for range in [batch, batch.dropFirst(batch.count / 2)]
+        where recover(restarted, range, Array(zeros[..<range.count]))?.durable.mayLackTail == false
+            && restarted.read(file)?[range].allSatisfy({ $0 == 0 }) == false
         {
-            return violation("trust its log although the last batch lacks its first sector")
+            return violation("trust its log although the end of the last batch reads as zeros")
+        }
+        // A power failure before the sync could have kept any of the sectors.
+        for range in split(batch) {
+            let found = recover(restarted, range, LogFill.bytes(in: range))
+            guard found?.tornTail == true, found?.durable.mayLackTail == intact.durable.mayLackTail
+            else { return violation("not simply drop a last batch that lacks some of its sectors") }
         }
         // Nothing shows what else was lost, and it may have been a vote.
         guard recover(directory.disk, batch, LogFill.bytes(in: batch)) == nil else {
@@ -53,11 +57,11 @@ package struct LogTailChecker: Sendable {
         return nil
     }
 
-    /// The part of a batch in its first sector; nil unless both parts are too long to equal the fill by
-    /// chance.
-    private static func firstOfSectors(_ batch: Range<Int>) -> Range<Int>? {
+    /// The part of a batch in its first sector, and the rest; nothing if one of them is so short that it
+    /// could equal the fill by chance.
+    private static func split(_ batch: Range<Int>) -> [Range<Int>] {
         let end = (batch.lowerBound / Disk.sectorBytes + 1) * Disk.sectorBytes
         return min(end - batch.lowerBound, batch.upperBound - end) >= 16
-            ? batch.lowerBound..<end : nil
+            ? [batch.lowerBound..<end, end..<batch.upperBound] : []
     }
 }

@@ -43,7 +43,10 @@ package struct CopyAgeChecker: Checker {
             guard applied.index == node.raft.commitIndex, applied.term == node.raft.term else {
                 return nil
             }
-            return asOf == now - node.raft.configuration.maxDeposedTime
+            // It leads for `electionUpper` after it has heard from a majority. If their links close,
+            // they elect another leader after half of `electionLower`.
+            let timeouts = node.raft.configuration
+            return asOf == now - (timeouts.electionUpper - timeouts.electionLower / 2)
                 ? nil : "not as old as that of a deposed leader can be"
         }
         var known = nodes[id].term == node.raft.term ? nodes[id] : Contacts(term: node.raft.term)

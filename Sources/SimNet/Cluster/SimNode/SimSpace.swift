@@ -9,8 +9,6 @@ struct SimSpace: Sendable {
     }
 
     static var measurementPeriod: Interval { .milliseconds(250) }
-    /// Less than in production, so that short runs often reach the end of the fill.
-    private static var maxLogFillBytes: Int { 16 << 10 }
 
     private let host: Int
     /// See `Options.managesSpace`.
@@ -19,13 +17,12 @@ struct SimSpace: Sendable {
     private(set) var filler: Filler?
 
     private var keeper = SpaceKeeper()
+    private var markSyncer = MarkSyncer()
     /// The newest measurement, until the node gets it.
     private var usage: DiskUsage?
     /// The size of the node's next snapshot, once it has replayed its log.
     private var snapshotBytes: Int?
     private var bytesUntilMeasurement = 0
-    /// `DiskUsage.logFillBytes` of the newest measurement that the node has got.
-    private(set) var logFillBytes = 0
     /// The event of the write that waits for space. All other writes wait behind it.
     private(set) var blockedWrite: ScheduledKind?
 
@@ -38,10 +35,10 @@ struct SimSpace: Sendable {
     /// Forgets all that the last process knew.
     mutating func forgetProcess() {
         keeper = SpaceKeeper()
+        markSyncer = MarkSyncer()
         usage = nil
         snapshotBytes = nil
         bytesUntilMeasurement = 0
-        logFillBytes = 0
         blockedWrite = nil
     }
 
@@ -60,6 +57,7 @@ struct SimSpace: Sendable {
                 guard environment.hosts[host].disk.makeSpace(for: operation, isStarting: isStarting)
                 else { return Array(operations[position...]) }
                 keeper.record(operation)
+                markSyncer.record(operation)
             }
             environment.hosts[host].disk.perform(operation)
             costs?.record(operation, at: environment.now)
@@ -95,6 +93,9 @@ struct SimSpace: Sendable {
 
     mutating func measure(_ reason: MeasurementReason, in environment: inout Environment) {
         guard isManaged else { return }
+        if reason == .periodic, blockedWrite == nil {
+            for operation in markSyncer.tick() { environment.hosts[host].disk.perform(operation) }
+        }
         usage = keeper.measure(
             &environment.hosts[host].disk, blockedWrite == nil ? reason : .blocked,
             snapshotBytes: snapshotBytes)
@@ -103,10 +104,7 @@ struct SimSpace: Sendable {
     }
 
     /// The measurement that the node has not got yet.
-    mutating func takeUsage() -> DiskUsage? {
-        if let usage { logFillBytes = min(usage.logFillBytes, Self.maxLogFillBytes) }
-        return exchange(&usage, with: nil)
-    }
+    mutating func takeUsage() -> DiskUsage? { exchange(&usage, with: nil) }
 
     mutating func expectSnapshot(of bytes: Int) { snapshotBytes = bytes }
 

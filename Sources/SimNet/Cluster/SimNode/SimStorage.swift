@@ -116,6 +116,9 @@ struct SimStorage: Sendable {
 
     // MARK: The log
 
+    /// Fills less than in production, so that short runs often reach the end of the fill.
+    mutating func fillAhead(bytes: Int) { writer?.fillAhead(bytes: min(bytes, 16 << 10)) }
+
     /// Queues a log write. One batch is written and synced at a time, while later writes
     /// accumulate.
     ///
@@ -155,7 +158,6 @@ struct SimStorage: Sendable {
         guard isBatchOpen, iterationEnd < time, !queued.isEmpty else { return }
         if case .none = writer { return }
         isBatchOpen = false
-        writer!.fillAhead(bytes: space.logFillBytes)
         logOperations = writer!.append(queued)
         lastBatch = logOperations.lazy.compactMap(\.written).first ?? lastBatch
         logOperations += writer!.syncOperations
@@ -276,7 +278,6 @@ struct SimStorage: Sendable {
 
     /// Seals the log, once all other writes are complete; false if the disk is full.
     mutating func seal(in environment: inout Environment, _ costs: inout CostMeter?) -> Bool {
-        writer?.fillAhead(bytes: space.logFillBytes)
         if let seal = writer?.seal(), !seal.isEmpty, let writer {
             logOperations = seal + writer.syncOperations
             logEnd = writer.end

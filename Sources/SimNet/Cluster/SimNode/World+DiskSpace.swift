@@ -83,6 +83,7 @@ extension World {
     mutating func sendDiskUsage(_ host: Int) {
         guard let usage = simNodes[host].storage.space.takeUsage() else { return }
         step(host, .diskUsage(usage))
+        simNodes[host].storage.fillAhead(bytes: nodes[host].logFillBytes)
         if options.disks.areSmall { checkFullIsTrue(usage, host) }
         guard let bytes = nodes[host].expectedSnapshotBytes else { return }
         simNodes[host].storage.space.expectSnapshot(of: bytes)

@@ -10,7 +10,7 @@ extension Raft {
     }
 
     /// True if this node is the leader, or has had contact with one within the minimum election
-    /// timeout.
+    /// timeout. That is shorter if the link has closed since.
     func hasRecentLeader(_ now: Instant) -> Bool {
         if role == .leader { return true }
         guard leader != nil, let contact = lastLeaderContact else { return false }
@@ -19,15 +19,17 @@ extension Raft {
     }
 
     /// A follower whose link to the leader closes campaigns sooner, but not before the read leases have
-    /// expired. If only that link has failed, the other voters refuse its pre-vote.
+    /// expired and the link has had time to reconnect. If only that link has failed, the other voters
+    /// refuse its pre-vote.
     ///
     /// All followers of a dead leader get here at once, so they take turns in the order of their IDs.
     /// Even the first one waits a little, because the others may have had a later heartbeat.
     mutating func onPeerDown(_ peer: NodeID, _ now: Instant) {
         guard role == .follower, peer == leader, let contact = lastLeaderContact else { return }
         hasLostLeaderLink = true
-        let start = max(now, contact + configuration.closedLinkTimeout, leases.voteBlockedUntil)
-        let turn = configuration.electionLower / 8
+        let turn = configuration.campaignTurn
+        let start = max(
+            now + turn * 2, contact + configuration.closedLinkTimeout, leases.voteBlockedUntil)
         let earlierVoters = quorum.voters.count { $0 < id && $0 != peer }
         electionDeadline = min(electionDeadline, start + turn / 4 + turn * Int64(earlierVoters))
     }
@@ -58,6 +60,13 @@ extension Raft {
     /// Starts a pre-vote, to find out whether this node could win an election.
     mutating func onElectionTimeout(_ step: inout Step) {
         resetElectionTimer(step.now)
+        if hasLostLeaderLink, let contact = lastLeaderContact,
+            step.now - contact < configuration.electionUpper
+        {
+            // A voter that heard the leader later refuses for now, so the turns go round again.
+            electionDeadline =
+                step.now + configuration.campaignTurn * Int64(max(quorum.voters.count - 1, 1))
+        }
         if isDiskStalled(at: step.now) || step.now < leases.voteBlockedUntil { return }
         guard !condition.isIncomplete else { return }
         step.mark(.preVoteStarted)

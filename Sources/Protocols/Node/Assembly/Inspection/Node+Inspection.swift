@@ -97,6 +97,11 @@ extension Node {
         base.session == nil ? nil : base.storage.nextSnapshotBytes
     }
 
+    /// What the driver passes to `LogWriter.fillAhead` after each measurement of the disk.
+    package var logFillBytes: Int {
+        state.clusterVersion.supports(.logFill) ? base.storage.disk.usage?.logFillBytes ?? 0 : 0
+    }
+
     /// How stale the local state may be. Nil until the node first catches up, and while
     /// `NodeBase.obstacle` keeps it from serving.
     public func copyAge(at now: Instant) -> Interval? {
