@@ -119,7 +119,7 @@ rolling-update: ### update the previous release under load, roll back, and updat
 partition: ### partition nodes with iptables during image uploads; needs root
 	@scripts/faults/partition
 
-trial: ### run programs while nodes are killed: MINUTES=10; KIND=celery runs Celery, KIND=django a shop and a crawler, KIND=isolation a caller who exhausts the cluster
+trial: ### run programs while nodes are killed: MINUTES=10; KIND=celery runs Celery, KIND=django a shop and a crawler, KIND=isolation a caller who exhausts the cluster, KIND=power cuts the power of their disks
 	@scripts/faults/trial $(or $(KIND),faults)
 
 ##@ Packages

@@ -180,6 +180,9 @@ class Cluster:
     def resume(self, node: int) -> None:
         self._processes[node].send_signal(signal.SIGCONT)
 
+    def is_running(self, node: int) -> bool:
+        return self._processes[node].poll() is None
+
     def is_ready(self, node: int) -> bool:
         try:
             return self.request_once("GET", "/ready", node=node, timeout=1)[0] == 200
