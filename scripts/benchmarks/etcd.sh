@@ -32,25 +32,13 @@ etcd_leader() {
 
 # etcd_puts CLIENTS: puts to the leader. As in etcd's own library, the calls share one connection.
 etcd_puts() {
-    local leader before puts TIMEFORMAT='%R %U %S'
+    local leader before
     leader=$(etcd_leader)
     # gRPC's prefix with the length, and a PutRequest with the key k1 and the value.
-    printf '\0\0\0\0\x16\x0a\x02k1\x12\x10%s' "$value" >"$work/put"
-    : >"$work/puts"
+    printf '\0\0\0\0\x16\x0a\x02k1\x12\x10%s' "$value" >"$work/body"
     before=$(etcd_status "$leader" | json_field revision)
-    { time h2load --clients 1 --max-concurrent-streams "$1" --duration $((seconds + 1)) --data "$work/put" \
-        --header 'content-type: application/grpc' --header 'te: trailers' --log-file "$work/puts" \
-        "http://127.0.0.1:$(port "2$leader" 0)/etcdserverpb.KV/Put" >"$work/h2load"; } 2>"$work/time" || return
-    grep -q ' 0 failed, 0 errored' "$work/h2load" || die "h2load: $(grep ^requests: "$work/h2load")"
+    run_h2load "http://127.0.0.1:$(port "2$leader" 0)/etcdserverpb.KV/Put" --max-concurrent-streams "$1" \
+        --header 'content-type: application/grpc' --header 'te: trailers' || return
     # A failed call has the HTTP status 200 too, but does not raise the revision.
-    puts=$(($(etcd_status "$leader" | json_field revision) - before))
-    ((puts > 0 && puts >= $(wc -l <"$work/puts"))) || die "etcd has stored only $puts of the puts"
-    # A line has the start, the status and the duration, in microseconds. The first second is the warm-up.
-    awk 'NR == 1 { start = $1 } $1 + $3 >= start + 1e6 { print $3 / 1000 }' "$work/puts" | sort -n |
-        awk -v puts="$puts" -v seconds="$seconds" -v cores="$(awk '{ print ($2 + $3) / $1 }' "$work/time")" '
-            { took[NR] = $1 }
-            END {
-                printf "{\"answers\":%d,\"per_s\":%.0f,\"p50\":%s,\"p99\":%s,\"cpu_cores\":%s}\n",
-                    puts, NR / seconds, took[int(NR * 0.5) + 1], took[int(NR * 0.99) + 1], cores
-            }'
+    report_h2load $(($(etcd_status "$leader" | json_field revision) - before))
 }
