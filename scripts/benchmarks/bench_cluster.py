@@ -22,6 +22,7 @@ from pathlib import Path
 from typing import Any
 
 PROGRAMS, WORK, BASE_PORT = Path(sys.argv[1]), Path(sys.argv[2]), int(sys.argv[3])
+NODE_PROGRAM = PROGRAMS / "parley-node"
 BULK_SIZE = 250
 #: The statuses of the operations that had to be sent again.
 retries: list[int] = []
@@ -157,7 +158,13 @@ def sign(cluster_key: str) -> str:
 
 
 class Node(Server):
-    def __init__(self, number: int, settings: dict[str, str], wrapper: Sequence[str] = ()) -> None:
+    def __init__(
+        self,
+        number: int,
+        settings: dict[str, str],
+        wrapper: Sequence[str] = (),
+        program: Path = NODE_PROGRAM,
+    ) -> None:
         self.port, self.directory = BASE_PORT + 10 * number, WORK / f"disk{number}/data"
         environment = {
             "NODE_ID": str(number),
@@ -172,7 +179,7 @@ class Node(Server):
             **settings,
         }
         self.token = sign(settings["CLUSTER_KEY"]) if settings.get("ACCESS") == "closed" else ""
-        super().__init__(f"node{number}", [*wrapper, str(PROGRAMS / "parley-node")], environment)
+        super().__init__(f"node{number}", [*wrapper, str(program)], environment)
 
     def get(self, path: str) -> Any:
         self.check_running()
@@ -197,10 +204,10 @@ class Node(Server):
 
 
 @contextlib.contextmanager
-def cluster(**settings: str) -> Iterator[list[Node]]:
+def cluster(program: Path = NODE_PROGRAM, /, **settings: str) -> Iterator[list[Node]]:
     """Three new nodes, the leader first."""
     settings["CLUSTER_KEY"] = secrets.token_hex(32)
-    nodes = [Node(number, settings) for number in (1, 2, 3)]
+    nodes = [Node(number, settings, program=program) for number in (1, 2, 3)]
     retries.clear()
     try:
         until(lambda: all(node.is_ready() for node in nodes), "the nodes to start", 60)
