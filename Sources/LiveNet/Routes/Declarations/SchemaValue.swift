@@ -36,14 +36,22 @@ extension NodeID: SchemaValue {
 extension Interval: SchemaValue {
     public static var schema: Schema { .number }
     public func appendJSON(to json: inout [UInt8]) {
+        json.append(atMost: ByteCursor.secondsLimit) { $0.put(seconds: self) }
+    }
+}
+
+extension ByteCursor {
+    /// The most bytes that `put(seconds:)` writes.
+    static var secondsLimit: Int { decimalLimit + 5 }
+
+    mutating func put(seconds interval: Interval) {
+        let milliseconds = interval.milliseconds
         let (seconds, fraction) = milliseconds.magnitude.quotientAndRemainder(dividingBy: 1_000)
-        json.append(atMost: ByteCursor.decimalLimit + 5) {
-            if milliseconds < 0 { $0.put("-") }
-            $0.put(decimal: UInt64(seconds))
-            guard fraction > 0 else { return }
-            $0.put(".")
-            $0.put(decimal: UInt64(fraction), width: 3)
-        }
+        if milliseconds < 0 { put("-") }
+        put(decimal: UInt64(seconds))
+        guard fraction > 0 else { return }
+        put(".")
+        put(decimal: UInt64(fraction), width: 3)
     }
 }
 

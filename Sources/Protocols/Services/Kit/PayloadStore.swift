@@ -11,6 +11,8 @@ package struct PayloadSpan: Wire {
     }
 
     package var length: Int { Int(size) }
+    /// Counted from the start of the first block.
+    package var range: Range<Int> { Int(offset)..<Int(offset) + length }
 
     /// A payload that exceeds `maximumSnapshotChunk` continues in the next blocks.
     package var blocks: ClosedRange<UInt64> {
@@ -60,8 +62,7 @@ package struct PartlyErasedBlock: Equatable, Sendable {
     package func cleaned(_ bytes: [UInt8]) -> DataBlock {
         var clean = [UInt8](repeating: 0, count: bytes.count)
         for span in kept {
-            let range = (Int(span.offset)..<Int(span.offset) + span.length).clamped(
-                to: bytes.indices)
+            let range = span.range.clamped(to: bytes.indices)
             clean.replaceSubrange(range, with: bytes[range])
         }
         return DataBlock(key: number, bytes: clean)
@@ -124,6 +125,9 @@ public struct PayloadStore: Equatable, Sendable {
         }
         return payload
     }
+
+    /// Empty if the block is evicted or gone.
+    package func bytes(of number: UInt64) -> [UInt8] { blocks.read(number) { $0.bytes } ?? [] }
 
     package func length(of number: UInt64) -> Int { blocks.read(number) { $0.length } ?? 0 }
 

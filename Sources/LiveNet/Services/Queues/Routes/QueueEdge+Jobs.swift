@@ -57,7 +57,13 @@ extension QueueEdge {
     private static let pageSize = CommonFields.limit(Queues.maxPageCount, default: 50)
     private static let endWait = QueueFields.wait("Seconds to wait for the job to end.")
 
-    static let jobPage = QueueShapes.page("messages", of: QueueShapes.job, "The jobs, by ID.")
+    static let jobPage = Shape<(queue: String, page: JobPage)> {
+        $0.member("queue", QueueShapes.name) { $0.queue }
+        $0.custom("messages", .array(QueueShapes.job.schema, "The jobs, by ID.")) {
+            $0.page.appendJobs(of: $0.queue, to: &$1)
+        }
+        $0.member("next", .next) { $0.page.next?.description }
+    }
     static let retried = QueueShapes.changed("message sent again", id: QueueShapes.id)
     static let canceled = canceled(by: "id", QueueShapes.id)
     static let canceledByKey = canceled(by: "key", "The key of the job.")

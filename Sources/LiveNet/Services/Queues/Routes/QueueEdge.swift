@@ -24,6 +24,7 @@ public enum QueueEdge: ServiceEdge {
     {
         let name = answer.key
         func home(of name: String) -> Home { (name, NodeID.home(of: name, among: context.live)) }
+        if let page = JobPage(answer) { return jobPage.response((name, page)) }
         switch answer.answer(of: Queues.self) {
         case .sent(let id, let isRepeated)?:
             return sent.response((home(of: name), id, isRepeated, nil), in: context)
@@ -64,9 +65,8 @@ public enum QueueEdge: ServiceEdge {
         let (kind, id) = context.request.queueItem
         let isKey = kind == "key"
         switch answer {
-        case .job(let job, let now): return QueueShapes.job.response((name, job, now))
-        case .jobs(let jobs, let next, let now):
-            return jobPage.response((name, jobs.map { (name, $0, now) }, next?.description))
+        case .job(let job, let now):
+            return QueueShapes.job.response(.init(queue: name, job: job, now: now))
         case .dead(let jobs, let next):
             return deadPage.response(
                 (name, jobs.map { .init(queue: name, job: $0) }, next?.description))

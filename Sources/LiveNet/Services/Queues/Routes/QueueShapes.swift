@@ -83,8 +83,16 @@ enum QueueShapes {
         $0.optional("tracestate", "Accompanies `traceparent`.") { $0.trace?.state.unlessEmpty }
     }
 
-    static let job = Shape<(queue: String, job: JobView, now: ClusterTime)>(named: "Job") {
-        $0.member("id", id) { "\($0.job.id)" }
+    /// A job at the time of its lookup.
+    struct Viewed {
+        let queue: String
+        let job: JobView
+        let now: ClusterTime
+    }
+
+    /// `JobPage.appendJobs` writes the same members for a plain job.
+    static let job = Shape<Viewed>(named: "Job") {
+        $0.member("id", id) { QuotedNumber($0.job.id) }
         $0.member("queue", name) { $0.queue }
         $0.member("state", state("Only a lookup that waits can see `canceled`.")) {
             $0.job.state.name
@@ -123,7 +131,7 @@ enum QueueShapes {
             "The job has no `keep` and its result could not be stored, or the result was in a lost block."
         ) { $0.job.isResultDropped }
         $0.list("history", of: failure, "The last \(Queues.maxHistory) failed deliveries.") {
-            _, job, now in job.history.lazy.map { ($0, now) }
+            viewed in viewed.job.history.map { [now = viewed.now] in ($0, now) }
         }
     }
 

@@ -47,6 +47,32 @@ struct MessageTable: Sendable {
         return body(QueuedMessage(value))
     }
 
+    /// Calls `visit` for the messages with these ascending numbers, until it returns false. It must
+    /// use the slice for the body, which the message itself may lack.
+    @inline(__always)
+    func forEach(
+        of numbers: [UInt64], while visit: (UInt64, borrowing QueuedMessage, PayloadSlice) -> Bool
+    ) {
+        guard let first = numbers.first else { return }
+        let blocks = packed?.value ?? PackedMap()
+        var rest = blocks.elements(from: first)
+        var next = rest.next()
+        for number in numbers {
+            // The numbers are usually neighbors, which need no search.
+            if let key = next?.key, key < number {
+                rest = blocks.elements(from: number)
+                next = rest.next()
+            }
+            if let found = next, found.key == number {
+                let (head, body) = QueuedMessage.split(found.value)
+                guard visit(number, head, body) else { return }
+                next = rest.next()
+            } else if loose.read(number, { visit(number, $0, PayloadSlice($0.body)) }) == false {
+                return
+            }
+        }
+    }
+
     func state(of number: UInt64) -> QueuedMessage.State? {
         loose.read(number) { $0.state } ?? packed?.value[number].map(QueuedMessage.state)
     }

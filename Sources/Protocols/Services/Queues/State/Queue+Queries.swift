@@ -40,23 +40,56 @@ extension Queue {
         return .dead(found, next: nil)
     }
 
-    /// One page of the jobs in a state.
+    /// One page of the jobs in a state, as an encoded `QueueAnswer.jobs`.
     func jobs(
         _ state: JobState, after: UInt64, limit: Int, at stamp: ClusterTime,
         _ reader: inout PayloadReader
-    ) -> QueueAnswer {
-        let limit = min(max(limit, 1), Queues.maxPageCount)
-        var page: [JobView] = []
-        var bytes = 0
-        for number in after == .max ? [] : numbers(state, from: after + 1, count: limit + 1) {
-            guard page.count < limit, reader.cost(ofContent: bytes) < Queues.maxAnswerBytes else {
-                return .jobs(page, next: page.last?.id, at: stamp)
+    ) -> [UInt8] {
+        var writer = ByteWriter(capacity: 8 << 10)
+        // The number of jobs takes one byte.
+        writer.write(kind: QueueAnswer.jobsKind, 0 as UInt8)
+        let page = visitPage(state, after: after, limit: limit, &reader) {
+            number, message, body, reader in
+            let place = reader.locate(body)
+            if let place, !message.hasDetails {
+                message.plainJob(number, body: place.range).write(to: &writer, bodyIn: place.bytes)
+            } else {
+                let bytes = place.map { $0.bytes.copy($0.range) }
+                message.view(number, body: bytes, &reader).write(to: &writer)
             }
-            guard let message = message(number) else { continue }
-            page.append(message.view(number, &reader))
-            bytes += message.size.nominal
         }
-        return .jobs(page, next: nil, at: stamp)
+        writer.bytes[1] = UInt8(page.count)
+        writer.write(fields: page.next, stamp)
+        return writer.bytes
+    }
+
+    /// The blocks that `jobs` reads.
+    func blocks(ofJobs state: JobState, after: UInt64, limit: Int) -> [UInt64] {
+        var reader = PayloadReader()
+        _ = visitPage(state, after: after, limit: limit, &reader) { _, message, body, reader in
+            if case .sealed(let span) = body { reader.note(span) }
+            if let span = message.result?.span { reader.note(span) }
+        }
+        return reader.blocks
+    }
+
+    /// Calls `visit` for each job of a page. The blocks that it notes count toward the page's size.
+    @inline(__always)
+    private func visitPage(
+        _ state: JobState, after: UInt64, limit: Int, _ reader: inout PayloadReader,
+        _ visit: (UInt64, borrowing QueuedMessage, PayloadSlice, inout PayloadReader) -> Void
+    ) -> (count: Int, next: UInt64?) {
+        let limit = min(max(limit, 1), Queues.maxPageCount)
+        let listed = after == .max ? [] : numbers(state, from: after + 1, count: limit + 1)
+        var count = 0
+        var bytes = 0
+        (state == .done ? finished : messages).forEach(of: listed) { number, message, body in
+            visit(number, message, body, &reader)
+            count += 1
+            bytes += message.size.nominal - message.body.count + body.count
+            return count < limit && reader.cost(ofContent: bytes) < Queues.maxAnswerBytes
+        }
+        return (count, count < listed.count ? listed[..<count].last : nil)
     }
 
     private func numbers(_ state: JobState, from first: UInt64, count: Int) -> [UInt64] {
@@ -74,8 +107,15 @@ extension Queue {
 extension QueuedMessage {
     /// The job with its body and its result.
     func view(_ number: UInt64, _ reader: inout PayloadReader) -> JobView {
+        let bytes = reader.read(body)
+        return view(number, body: bytes, &reader)
+    }
+
+    fileprivate func view(_ number: UInt64, body: [UInt8]?, _ reader: inout PayloadReader)
+        -> JobView
+    {
         var job = view(number)
-        job.body = reader.read(body)
+        job.body = body
         job.result = result.flatMap { reader.read($0) }
         return job
     }

@@ -68,9 +68,10 @@ public enum QueueAnswer: Wire {
     /// this answer rolls a batch back.
     case resultNotStored
 
-    /// The first bytes of `received` and `job`.
+    /// The first bytes of `received`, `job` and `jobs`.
     static let receivedKind: UInt8 = 2
     static let jobKind: UInt8 = 13
+    static let jobsKind: UInt8 = 14
 
     public func write(to writer: inout ByteWriter) {
         switch self {

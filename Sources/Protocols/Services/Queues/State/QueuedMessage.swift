@@ -174,6 +174,22 @@ extension QueuedMessage {
         }
     }
 
+    @inline(__always) private var dueAt: ClusterTime? {
+        switch state {
+        case .delayed(let end), .inFlight(_, _, let end), .done(let end): end
+        case .ready, .requeued, .dead: nil
+        }
+    }
+
+    /// The message must have no details.
+    @inline(__always)
+    func plainJob(_ number: UInt64, body: Range<Int>) -> PlainJob {
+        PlainJob(
+            id: number, state: jobState, deliveries: UInt16(deliveries), attempts: UInt16(attempts),
+            priority: UInt16(priority), sentAt: sentAt, startedAt: startedAt, dueAt: dueAt,
+            body: body)
+    }
+
     /// The job without its body. A sealed or large result is empty, which no JSON value is.
     func view(_ number: UInt64) -> JobView {
         var view = JobView(id: number, state: jobState, sentAt: sentAt)
@@ -181,10 +197,7 @@ extension QueuedMessage {
         view.attempts = Int(attempts)
         view.priority = Int(priority)
         view.startedAt = startedAt
-        switch state {
-        case .delayed(let end), .inFlight(_, _, let end), .done(let end): view.dueAt = end
-        case .ready, .requeued, .dead: break
-        }
+        view.dueAt = dueAt
         guard let details = boxedDetails?.value else { return view }
         view.group = details.options.group
         view.origin = details.origin
@@ -248,7 +261,16 @@ extension QueuedMessage: Unpackable {
 
     init(_ packed: PackedValue) { self = packed.decode { try QueuedMessage(unpacking: &$0) } }
 
-    private init(unpacking reader: inout ByteReader) throws(DecodeError) {
+    /// The message with an empty body, and the place of its actual body.
+    @inline(__always)
+    static func split(_ packed: PackedValue) -> (head: QueuedMessage, body: PayloadSlice) {
+        packed.decode { reader in
+            let head = try QueuedMessage(unpacking: &reader, readsBody: false)
+            return (head, try PayloadSlice(from: &reader))
+        }
+    }
+
+    private init(unpacking reader: inout ByteReader, readsBody: Bool = true) throws(DecodeError) {
         state = try reader.read()
         sentAt = try reader.read()
         priority = Int16(try reader.signed())
@@ -261,7 +283,7 @@ extension QueuedMessage: Unpackable {
             leaseMilliseconds = UInt32(truncatingIfNeeded: try reader.number())
         }
         if hasDetails { boxedDetails = Box(try JobDetails(from: &reader)) }
-        body = try reader.read()
+        body = readsBody ? try Payload(from: &reader) : .inline([])
     }
 
     static func state(of packed: PackedValue) -> State { packed.decode { try State(from: &$0) } }

@@ -20,10 +20,28 @@ extension Queues {
         return answer(query, of: TextKey(name), at: stamp, &reader)
     }
 
+    /// A page of jobs is encoded straight from the tables.
+    public func answer(encoded query: ServiceMessage, at time: ClusterTime, work: inout Int)
+        -> [UInt8]?
+    {
+        guard let decoded = try? QueueQuery(decoding: query.body) else { return nil }
+        guard case .jobs(let state, let after, let limit) = decoded else {
+            return answer(decoded, of: query.key, at: time).encoded()
+        }
+        var reader = PayloadReader(payloads)
+        return table.read(TextKey(query.key)) {
+            $0.jobs(state, after: after, limit: limit, at: time, &reader)
+        } ?? QueueAnswer.jobs([], next: nil, at: time).encoded()
+    }
+
     public func payloadBlocks(readByQuery message: ServiceMessage) -> [UInt64] {
         var reader = PayloadReader()
         switch try? QueueQuery(decoding: message.body) {
         case nil, .state?, .list?, .settings?, .schedule?, .schedules?, .source?, .sources?: break
+        case .jobs(let state, let after, let limit)?:
+            return table.read(TextKey(message.key)) {
+                $0.blocks(ofJobs: state, after: after, limit: limit)
+            } ?? []
         case let query?: _ = answer(query, of: TextKey(message.key), at: .zero, &reader)
         }
         return reader.blocks
@@ -49,9 +67,10 @@ extension Queues {
             }
             return .job(job.view(number, &reader), at: stamp)
         case .jobs(let state, let after, let limit):
-            return table.read(name) {
+            let page = table.read(name) {
                 $0.jobs(state, after: after, limit: limit, at: stamp, &reader)
             }
+            return page.flatMap { try? QueueAnswer(decoding: $0) }
                 ?? .jobs([], next: nil, at: stamp)
         case .settings:
             return .settings(table.read(name) { $0.control.throttle.settings } ?? QueueSettings())
