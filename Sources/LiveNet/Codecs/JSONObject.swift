@@ -63,6 +63,15 @@ package struct JSONObject {
         elements(of: name).map { JSONObject(text, at: $0.lowerBound) }
     }
 
+    /// The elements of an array, as they are written. This is much faster than `objects`.
+    package func lines(_ name: String) -> JSONLines {
+        guard let range = range(of: name), text[range.lowerBound] == UInt8(ascii: "[") else {
+            return JSONLines()
+        }
+        let elements = range.lowerBound + 1..<range.upperBound - 1
+        return JSONScanner(text).compact(elements, breaksLines: true)
+    }
+
     /// The member, or its elements if it is an array. Numbers and booleans are returned as written; null and
     /// nested values are left out.
     package func values(_ name: String) -> [String] {

@@ -1,3 +1,5 @@
+import ParleyKernel
+
 /// Finds the byte ranges of the values in a JSON document (RFC 8259), so that they can be stored as
 /// they were sent. For invalid input, it explains the error to the sender.
 ///
@@ -57,7 +59,7 @@ package struct JSONScanner {
             while try nextElement(isFirst: offset == start) {
                 _ = try nextValue(depth: depth + 1)
             }
-        default: try skipLiteral()
+        default: if !skipSimpleLiteral() { try skipNumber() }
         }
         return start..<offset
     }
@@ -107,25 +109,43 @@ package struct JSONScanner {
 
     /// The bytes of a value, without white space between its tokens.
     package func compact(_ value: Range<Int>) -> [UInt8] {
-        var result: [UInt8] = []
-        result.reserveCapacity(value.count)
+        compact(value, breaksLines: false).text
+    }
+
+    /// With `breaksLines`, the range has several values, and the commas between them end lines.
+    func compact(_ values: Range<Int>, breaksLines: Bool) -> JSONLines {
+        var lines = JSONLines()
+        lines.text.reserveCapacity(values.count)
         // Copy each run between spaces in one piece.
-        var start = value.lowerBound
+        var start = values.lowerBound
         var offset = start
-        var isInString = false
-        while offset < value.upperBound {
+        var depth = 0
+        while offset < values.upperBound {
             let byte = text[offset]
             if byte == UInt8(ascii: "\"") {
-                isInString.toggle()
-            } else if isInString {
-                if byte == UInt8(ascii: "\\") { offset += 1 }
-            } else if Self.isSpace(byte) {
-                result += text[start..<offset]
+                offset = closingQuote(after: offset)
+            } else if byte | 0x20 == UInt8(ascii: "{") {  // or [
+                depth += 1
+            } else if byte | 0x20 == UInt8(ascii: "}") {  // or ]
+                depth -= 1
+            } else if Self.isSpace(byte) || breaksLines && depth == 0 && byte == UInt8(ascii: ",") {
+                lines.text.append(bytes: text, in: start..<offset)
+                if !Self.isSpace(byte) { lines.beginLine() }
                 start = offset + 1
             }
             offset += 1
         }
-        return result + text[start..<value.upperBound]
+        lines.text.append(bytes: text, in: start..<values.upperBound)
+        return lines
+    }
+
+    @inline(__always)
+    private func closingQuote(after opening: Int) -> Int {
+        var end = endOfPlainBytes(from: opening + 1)
+        while end < text.count, text[end] != UInt8(ascii: "\"") {
+            end = endOfPlainBytes(from: end + (text[end] == UInt8(ascii: "\\") ? 2 : 1))
+        }
+        return end
     }
 
     /// True if only white space remains.
@@ -235,8 +255,36 @@ package struct JSONScanner {
         }
     }
 
-    /// Skips a number, true, false or null.
-    private mutating func skipLiteral() throws(SyntaxError) {
+    /// Skips true, false, null or a natural number of at most 18 digits. Returns false for the rest.
+    private mutating func skipSimpleLiteral() -> Bool {
+        var end = offset
+        while end < text.count, text[end] &- 0x30 < 10 { end += 1 }
+        if end > offset {
+            guard end - offset <= 18, text[offset] != 0x30 || end - offset == 1 else {
+                return false
+            }
+        } else if isNext("null") || isNext("true") {
+            end += 4
+        } else if isNext("false") {
+            end += 5
+        } else {
+            return false
+        }
+        guard end == text.count || Self.isDelimiter(text[end]) else { return false }
+        offset = end
+        return true
+    }
+
+    @inline(__always)
+    private func isNext(_ word: StaticString) -> Bool {
+        let count = word.utf8CodeUnitCount
+        guard count <= text.count - offset else { return false }
+        for index in 0..<count where text[offset + index] != word.utf8Start[index] { return false }
+        return true
+    }
+
+    /// Skips a number, or explains why the token is not a value.
+    private mutating func skipNumber() throws(SyntaxError) {
         let start = offset
         while offset < text.count, !Self.isDelimiter(text[offset]) { offset += 1 }
         let bytes = text[start..<offset]
@@ -252,7 +300,7 @@ package struct JSONScanner {
             if Self.isHuge(bytes) { hugeNumbers.append(start..<offset) }
         } else if first == UInt8(ascii: "'") {
             throw SyntaxError(text: "a string needs double quotes: \(excerpt(at: start))")
-        } else if !["true", "false", "null"].contains(where: { bytes.elementsEqual($0.utf8) }) {
+        } else {
             throw SyntaxError(
                 text: "\(excerpt(at: start)) is not a JSON value; a string needs double quotes")
         }
@@ -298,10 +346,11 @@ package struct JSONScanner {
     /// True for an integer that does not fit in 64 bits, or any other number that overflows a
     /// `Double`.
     private static func isHuge(_ bytes: ArraySlice<UInt8>) -> Bool {
-        // 18 digits always fit, and the shortest overflowing number has five characters: 1e309.
-        guard bytes.count > 4 else { return false }
+        // 18 digits always fit, unless they have an exponent.
+        guard bytes.count > 18 || bytes.contains(where: { $0 | 0x20 == UInt8(ascii: "e") }) else {
+            return false
+        }
         let isInteger = bytes.allSatisfy { $0 == UInt8(ascii: "-") || $0 >= 0x30 && $0 <= 0x39 }
-        if isInteger, bytes.count <= 18 { return false }
         let text = String(decoding: bytes, as: UTF8.self)
         if isInteger { return Int64(text) == nil && UInt64(text) == nil }
         return Double(text)?.isFinite != true

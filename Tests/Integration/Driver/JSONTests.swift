@@ -20,6 +20,39 @@ struct JSONTests {
         }
     }
 
+    @Test("the elements of an array become lines, with their strings and numbers as written")
+    func lines() {
+        let page = #"""
+            {"none": [ ], "text": "[1]", "items": [ {"a": [1.10, {"b": null}], "c": "], \" {"} ,
+             {"d": "a long string that ends with \\" },{"e": 1e999} ]}
+            """#
+        let object = JSONObject(Array(page.utf8))
+        let lines = object.lines("items")
+        let expected = #"""
+            {"a":[1.10,{"b":null}],"c":"], \" {"}
+            {"d":"a long string that ends with \\"}
+            {"e":1e999}
+            """#
+        #expect(String(decoding: lines.text, as: UTF8.self) == expected)
+        #expect(lines.count == 3 && lines.last?.names == ["e"])
+        #expect(lines.objects.map(\.names) == [["a", "c"], ["d"], ["e"]])
+        for name in ["none", "text", "missing"] {
+            #expect(object.lines(name).count == 0 && object.lines(name).objects.isEmpty)
+        }
+    }
+
+    @Test("the scanner accepts only whole literals")
+    func literals() {
+        func isValid(_ text: String) -> Bool {
+            var scanner = JSONScanner(Array(text.utf8))
+            return (try? scanner.document()) != nil
+        }
+        let valid = ["0", "10", "-0.5", "1e3", "null", "[true,false]", "1234567890123456789012"]
+        #expect(valid.filter { !isValid($0) } == [])
+        #expect(
+            ["", "01", "1x", "1.", "nul", "nulll", "[truefalse]", "fals"].filter(isValid) == [])
+    }
+
     @Test("lookups find values by type and by one or two keys")
     func lookups() throws {
         let reader = JSONReader()
