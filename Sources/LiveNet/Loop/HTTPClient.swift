@@ -4,8 +4,8 @@ import ParleyKernel
 import ParleyWeb
 import Glibc
 
-/// A blocking HTTP/1.1 client for one server, for command-line tools. It opens a new connection for
-/// each request.
+/// A blocking HTTP/1.1 client for one server, for command-line tools. `request` opens a new
+/// connection each time.
 public struct HTTPClient {
     public let endpoint: Endpoint
     /// The CAs used to verify the server's certificate; nil for a connection without TLS.
@@ -93,80 +93,14 @@ public struct HTTPClient {
         _ method: String, _ path: String, _ fields: HTTPFields = [:], _ body: [UInt8] = [],
         within time: Interval
     ) throws -> HTTPResponse {
-        let socket = try connect(time)
-        defer { close(socket) }
-        // These requests can be retried, here or at another node.
-        let isRetryable = method != "POST" && method != "DELETE"
-        let head = Self.requestHead(
-            method, prefix + path, host: endpoint,
-            fields: [("User-Agent", "parley"), ("Connection", "close")] + fields.pairs,
-            contentLength: body.count)
-        // The limit is high because a backup holds all data.
-        var parser = HTTP1ResponseParser(
-            limits: HTTP1Limits(maximumBodyBytes: 1 << 50), isForHead: method == "HEAD")
-        func failure(_ reason: String) -> Failure {
-            isRetryable ? .unavailable(reason) : .unknown(reason)
-        }
-        let session = trust.map { TLSSession($0, host: endpoint.host) }
-        /// Unsent bytes, before encryption.
-        var plaintext = head + body
-        func sendPending() throws {
-            session?.seal(&plaintext)
-            var rest = (session?.output ?? plaintext)[...]
-            if session == nil { plaintext = [] }
-            while !rest.isEmpty {
-                let count = rest.withUnsafeBytes {
-                    send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
-                }
-                guard count > 0 else { throw failure("the connection broke") }
-                rest = rest.dropFirst(count)
-            }
-        }
-        try sendPending()
-        var buffer = [UInt8](repeating: 0, count: 64 << 10)
-        var isFirstPiece = true
-        while true {
-            let count = recv(socket, &buffer, buffer.count, 0)
-            if count < 0, errno == EINTR { continue }
-            guard count >= 0 else {
-                throw failure(errno == EAGAIN ? "no answer in time" : "the connection broke")
-            }
-            var bytes = Array(buffer[..<count])
-            if let session, count > 0 {
-                do { bytes = try bytes.withUnsafeBytes { try session.open($0) } } catch {
-                    // `plaintext` is only non-empty during the handshake, when the node has not
-                    // received the request yet.
-                    throw plaintext.isEmpty ? failure("\(error)") : .unavailable("\(error)")
-                }
-                try sendPending()
-            }
-            var response: HTTPResponse?
-            do {
-                if !bytes.isEmpty { parser.feed(bytes) }
-                response = try count > 0 ? parser.next() : parser.end()
-            } catch {
-                throw failure("the answer is not valid HTTP: \(error.explanation)")
-            }
-            try divertBody(of: &response, &parser, isFirst: &isFirstPiece)
-            if let response { return response }
-            if count == 0 { throw failure("the connection ended before the answer") }
-        }
+        let connection = try open(within: time)
+        try connection.send(method, path, fields, body, isLast: true)
+        return try connection.receive()
     }
 
-    /// Passes what has arrived of a binary body to `onBinaryBody`.
-    private func divertBody(
-        of response: inout HTTPResponse?, _ parser: inout HTTP1ResponseParser, isFirst: inout Bool
-    ) throws {
-        guard let onBinaryBody else { return }
-        func isBinary(_ status: HTTPStatus, _ fields: HTTPFields) -> Bool {
-            status == .ok && fields["content-type"] == "application/octet-stream"
-        }
-        var piece = parser.takeBody(if: isBinary)
-        if let whole = response, isBinary(whole.status, whole.fields) {
-            piece = whole.body
-            response!.body = []
-        }
-        if !piece.isEmpty { try onBinaryBody(piece, exchange(&isFirst, with: false)) }
+    /// `time` is also how long the connection waits for the server later.
+    package func open(within time: Interval) throws -> HTTPConnection {
+        HTTPConnection(socket: try connect(time), of: self)
     }
 
     /// Throws if no connection can be made. Sends no request.

@@ -176,16 +176,19 @@ extension HTTPClient {
             || headers["upload-metadata"]?.split(separator: ",")
                 .contains { $0.hasPrefix(NewImage.roomKey) } == true
         let token = try ClientToken.find(for: endpoint.host, namesOperator: !changesRoom)
-        var fields = headers
-        if let token {
-            fields.append("Authorization", "Bearer \(token.text)")
-            if let text = ClientToken.warning(forSendingTo: self) {
-                Output.error("parley: \(text)")
-            }
-        }
-        let response = try request(method, path, fields, body, within: timeout)
+        let response = try request(
+            method, path, fields(headers, with: token), body, within: timeout)
         guard let refusal = AccessRefusal(response, to: token) else { return response }
         guard let clock = refusal.clock, ClientToken.adapt(to: clock) else { throw refusal }
         return try requestWithToken(method, path, headers, body, within: timeout)
+    }
+
+    /// The header fields of a request that is about to be sent.
+    func fields(_ headers: HTTPFields, with token: ClientToken?) -> HTTPFields {
+        guard let token else { return headers }
+        if let text = ClientToken.warning(forSendingTo: self) { Output.error("parley: \(text)") }
+        var fields = headers
+        fields.append("Authorization", "Bearer \(token.text)")
+        return fields
     }
 }

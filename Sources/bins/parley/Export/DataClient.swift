@@ -24,8 +24,11 @@ final class DataClient {
     private let options: NodeClient
     /// The node in use, followed by those that have not been tried in this round.
     private var candidates: [HTTPClient] = []
+    /// Nil if each request has its own connection.
+    private let reads: ReadConnections?
 
     private static let temporaryStatuses = [429, 502, 503, 504]
+    private static let acceptsJSON: HTTPFields = ["Accept": "application/json"]
     private static let rangeBytes = 4 << 20
     private static let bulkCount = 200
     /// The most that a request's body may have, less the object around the operations.
@@ -41,7 +44,11 @@ final class DataClient {
         var size: Int { path.utf8.count + body.count + 160 }
     }
 
-    init(_ options: NodeClient) { self.options = options }
+    /// - Parameter readsAhead: Keeps connections open, and requests pages before they are needed.
+    init(_ options: NodeClient, readsAhead: Bool = false) {
+        self.options = options
+        reads = readsAhead ? ReadConnections() : nil
+    }
 
     /// How long one node may take to respond.
     var attemptTimeout: Interval { min(options.timeout, .seconds(10)) }
@@ -49,14 +56,30 @@ final class DataClient {
     // MARK: Reading
 
     /// Calls `body` for each page of a list. Returns false if the list does not exist, or no longer.
-    private func pages(of path: String, _ body: (JSONObject) throws -> Void) throws -> Bool {
+    ///
+    /// - Parameter readsAhead: For a list whose `next` is a number, and whose pages are soon done.
+    private func pages(
+        of path: String, readsAhead: Bool = false, _ body: (JSONObject) throws -> Void
+    ) throws -> Bool {
+        let prefix = "\(path)\(path.contains("?") ? "&" : "?")after="
+        func following(_ page: [UInt8]) -> String? {
+            readsAhead ? page.lastNumber(named: "next").map { prefix + "\($0)" } : nil
+        }
         var target = path
-        while let page = try get(target) {
+        while let page = try get(target, following: following) {
             try body(page)
             guard let next = page.string("next") else { return true }
-            target = "\(path)\(path.contains("?") ? "&" : "?")after=\(pathSegment(next))"
+            target = prefix + pathSegment(next)
         }
         return false
+    }
+
+    /// Calls `body` for each page of a queue's jobs in one state.
+    func jobs(of queuePath: String, in state: String, _ body: (JSONLines) throws -> Void) throws {
+        let path = "\(queuePath)/messages?limit=100&state=\(state)"
+        guard try pages(of: path, readsAhead: true, { try body($0.lines("messages")) }) else {
+            throw DataError("GET \(path): not found")
+        }
     }
 
     /// Calls `body` for each item of a list that must exist.
@@ -68,14 +91,19 @@ final class DataClient {
 
     /// Calls `body` for each page of a room's messages, from the oldest up to the number `last`.
     /// Returns false if the room is deleted.
-    func history(
-        of room: JSONObject, upTo last: Int? = nil, _ body: ([JSONObject]) throws -> Void
-    ) throws -> Bool {
-        guard last != 0 else { return true }
-        let path = room.roomPath + "/messages?limit=200" + (last.map { "&before=\($0 + 1)" } ?? "")
+    func history(of room: JSONObject, upTo last: Int? = nil, _ body: (JSONLines) throws -> Void)
+        throws -> Bool
+    {
+        guard let prefix = room.historyPrefix(upTo: last) else { return true }
+        func following(_ page: [UInt8]) -> String? {
+            guard let last, let number = page.lastNumber(named: "sequence_number") else {
+                return nil
+            }
+            return number < last ? prefix + "\(number)" : nil
+        }
         var after = "0"
-        while let page = try get("\(path)&after=\(after)") {
-            let messages = page.objects("messages")
+        while let page = try get(prefix + after, following: following) {
+            let messages = page.lines("messages")
             try body(messages)
             guard page.cell("has_more") == "true", let message = messages.last else { return true }
             after = message.cell("sequence_number")
@@ -83,11 +111,23 @@ final class DataClient {
         return false
     }
 
+    /// Requests the first pages of a room's rosters, users and history together.
+    func readAhead(in room: JSONObject, upTo last: Int?) {
+        let rosters = [Roster.readers, .subscribers, .restricted].map(room.path)
+        let paths = rosters + [room.usersPath, room.historyPrefix(upTo: last).map { $0 + "0" }]
+        readAhead(paths.compactMap { $0 })
+    }
+
+    private func readAhead(_ paths: [String]) {
+        guard let node = candidates.first else { return }
+        reads?.sendAhead(paths, Self.acceptsJSON, to: node, within: attemptTimeout)
+    }
+
     /// Calls `body` for each user of a private room, with the user's role. Returns false if the room
     /// is deleted.
     func users(of room: JSONObject, _ body: (String, String) throws -> Void) throws -> Bool {
-        guard room.cell("private") == "true" else { return true }
-        return try pages(of: room.roomPath + "/users") { page in
+        guard let path = room.usersPath else { return true }
+        return try pages(of: path) { page in
             for (name, role) in page.usersWithRoles { try body(name, role) }
         }
     }
@@ -101,10 +141,8 @@ final class DataClient {
     /// Calls `body` for each entry of one of a room's rosters, unless the room is deleted.
     func forEach(_ roster: Roster, of room: JSONObject, _ body: (JSONObject) throws -> Void) throws
     {
-        guard roster == .readers || room.cell("private") != "true" else { return }
-        let key = roster == .restricted ? "restrictions" : "subscribers"
-        let path = "\(room.roomPath)/\(key)\(roster == .readers ? "?readers=true" : "")"
-        _ = try pages(of: path) { try $0.objects(key).forEach(body) }
+        guard let path = room.path(of: roster) else { return }
+        _ = try pages(of: path) { try $0.objects(roster.listName).forEach(body) }
     }
 
     /// Calls `body` for each attachment of a room, unless the room is deleted.
@@ -151,9 +189,12 @@ final class DataClient {
     }
 
     /// Nil if there is no such thing.
-    func get(_ path: String) throws -> JSONObject? {
-        let body = try request("GET", path, ["Accept": "application/json"])
-        guard let page = body.map({ JSONObject($0) }) else { return nil }
+    ///
+    /// - Parameter following: Guesses the path of the next request from the unparsed response.
+    func get(_ path: String, following: ([UInt8]) -> String? = { _ in nil }) throws -> JSONObject? {
+        guard let body = try request("GET", path, Self.acceptsJSON) else { return nil }
+        if let next = following(body) { readAhead([next]) }
+        let page = JSONObject(body)
         // It would otherwise pass for the empty last page of a list.
         guard !page.names.isEmpty else { throw DataError("GET \(path): the response is not JSON") }
         return page
@@ -297,8 +338,13 @@ final class DataClient {
             var reason: String
             var isInDoubt = false
             do {
-                let response = try node.requestWithToken(
-                    method, path, headers, body, within: attemptTimeout)
+                let response =
+                    if let reads, method == "GET" {
+                        try reads.get(path, headers, from: node, within: attemptTimeout)
+                    } else {
+                        try node.requestWithToken(
+                            method, path, headers, body, within: attemptTimeout)
+                    }
                 if response.isFromNode(method: method, path: path) {
                     if try restarts(&keys, after: response, isBulk: path == "/bulk") { continue }
                     if response.status.code < 300 { return response.body }
@@ -323,6 +369,7 @@ final class DataClient {
             }
             for index in keys.indices where isInDoubt { keys[index].doubt = reason }
             candidates.removeFirst()
+            reads?.reset()
             if candidates.isEmpty {
                 if let deadline, NodeClient.now > deadline {
                     throw HTTPClient.Failure.unavailable("\(node.endpoint): \(reason)")
@@ -346,4 +393,36 @@ final class DataClient {
 extension JSONObject {
     var roomPath: String { "/rooms/\(pathSegment(cell("room_id")))" }
     var imagePath: String { "/images/\(pathSegment(cell("id")))" }
+
+    // The paths of a room's lists are nil if it cannot have entries in them.
+
+    fileprivate var usersPath: String? { cell("private") == "true" ? roomPath + "/users" : nil }
+
+    fileprivate func path(of roster: Roster) -> String? {
+        guard roster == .readers || cell("private") != "true" else { return nil }
+        return "\(roomPath)/\(roster.listName)\(roster == .readers ? "?readers=true" : "")"
+    }
+
+    /// Ends with `after=`.
+    fileprivate func historyPrefix(upTo last: Int?) -> String? {
+        guard last != 0 else { return nil }
+        return "\(roomPath)/messages?limit=200\(last.map { "&before=\($0 + 1)" } ?? "")&after="
+    }
+}
+
+extension Roster {
+    fileprivate var listName: String { self == .restricted ? "restrictions" : "subscribers" }
+}
+
+extension [UInt8] {
+    /// The number, with or without quotes, in the last JSON member of this name. It may be a member
+    /// of a user's data, so this is only a guess.
+    fileprivate func lastNumber(named name: String) -> Int? {
+        let key = Array("\"\(name)\":".utf8)
+        guard
+            let start = indices.last(where: { self[$0] == key[0] && self[$0...].starts(with: key) })
+        else { return nil }
+        let value = self[(start + key.count)...].drop { $0 == UInt8(ascii: "\"") }
+        return Int(String(decoding: value.prefix { $0 &- 0x30 < 10 }, as: UTF8.self))
+    }
 }

@@ -85,7 +85,8 @@ final class Eraser {
         if room.cell("private") != "true" { try unsubscribe(from: room) }
         // Leaving the list has ended the membership.
         if !isListed { try expel(from: room) }
-        _ = try cluster.history(of: room) { page in
+        _ = try cluster.history(of: room) { lines in
+            let page = lines.objects
             let own = page.filter { user.matches($0.string("username")) }
             let paths = own.filter { $0.cell("deleted") != "true" }
                 .map { "\(room.roomPath)/messages/\($0.cell("sequence_number"))" }

@@ -45,7 +45,7 @@ enum ExportCommand {
         guard selections.count < 2 else { throw UsageError("give --rooms or --user only once") }
         var selection = selections.first ?? .everything
 
-        let cluster = DataClient(nodes)
+        let cluster = DataClient(nodes, readsAhead: true)
         _ = try cluster.get("/rooms?limit=1")
         let token = try TokenCheck(nodes)
         switch selection {

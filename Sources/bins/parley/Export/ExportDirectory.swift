@@ -153,8 +153,15 @@ final class ExportFile {
     }
 
     func addLine(_ bytes: [UInt8]) throws {
-        try add(bytes + [UInt8(ascii: "\n")])
+        try add(bytes)
+        try add([UInt8(ascii: "\n")])
         position.lines += 1
+    }
+
+    func addLines(_ lines: JSONLines) throws {
+        guard lines.count > 0 else { return }
+        try addLine(lines.text)
+        position.lines += lines.count - 1
     }
 
     /// Discards what was added after `earlier`.

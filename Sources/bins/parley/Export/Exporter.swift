@@ -106,6 +106,7 @@ final class Exporter {
         }
         roomsRead += 1
         let starts = tables.map { (table: $0.value, position: $0.value.position) }
+        cluster.readAhead(in: room, upTo: room.lastSequenceNumber)
         try addRosters(of: room, only: user)
         guard try addUsers(of: room, only: user), try addMessages(of: room, only: user) else {
             for (table, position) in starts { try table.rewind(to: position) }
@@ -156,14 +157,15 @@ final class Exporter {
 
     private func addMessages(of room: JSONObject, only user: UserName?) throws -> Bool {
         // Stop at the message that the room's own line names, however busy the room is.
-        try cluster.history(of: room, upTo: Int(room.cell("last_sequence_number"))) { page in
-            for message in page where user?.matches(message.string("username")) ?? true {
+        try cluster.history(of: room, upTo: room.lastSequenceNumber) { page in
+            defer { reportProgress() }
+            guard let user else { return try messages.addLines(page) }
+            for message in page.objects where user.matches(message.string("username")) {
                 // The user learns that somebody else has changed the message, but not who.
-                let hidesName = user != nil && message.has("changed_by")
+                let hidesName = message.has("changed_by")
                 try messages.addLine(
                     message.line(setting: hidesName ? ("changed_by", "[moderator]") : nil))
             }
-            reportProgress()
         }
     }
 
@@ -196,8 +198,8 @@ final class Exporter {
     private func add(queue: JSONObject) throws {
         let path = "/queue/\(pathSegment(queue.cell("queue")))"
         for state in Self.jobStates {
-            try cluster.forEach("messages", of: "\(path)/messages?limit=100&state=\(state)") {
-                try jobs.addLine($0.line())
+            try cluster.jobs(of: path, in: state) {
+                try jobs.addLines($0)
                 reportProgress()
             }
         }
@@ -242,6 +244,8 @@ extension ImageName {
 }
 
 extension JSONObject {
+    fileprivate var lastSequenceNumber: Int? { Int(cell("last_sequence_number")) }
+
     /// The object on one line. Its values stay as the node has written them.
     ///
     /// - Parameter nested: A member whose own members are filtered too.

@@ -47,12 +47,18 @@ extension HTTPResponse {
 
     private func hasSignature(of path: String, _ method: String) -> Bool {
         let path = path.prefix { $0 != "?" }
-        if path == "/cache", method == "DELETE" { return body.contains(Array(#""prefix""#.utf8)) }
+        if path == "/cache", method == "DELETE" { return mentions("prefix") }
         // `/cache/` is the list of keys.
         guard path != "/cache/",
             let (_, field) = Self.signatures.first(where: { path.hasPrefix($0.0) })
         else { return true }
-        return body.contains(Array("\"\(field)\"".utf8))
+        return mentions(field)
+    }
+
+    /// `Collection.contains(_:)` for a subsequence is not specialized, and far slower.
+    private func mentions(_ field: String) -> Bool {
+        let name = Array("\"\(field)\"".utf8)
+        return body.indices.contains { body[$0] == name[0] && body[$0...].starts(with: name) }
     }
 
     /// For a response that is not from a node: whether the request may have reached one. Some proxies send 503 after

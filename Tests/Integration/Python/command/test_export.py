@@ -336,6 +336,44 @@ def test_what_is_deleted_meanwhile_is_left_out(
     assert (lines(tmp_path, "images"), list((tmp_path / "files").iterdir())) == ([], [])
 
 
+def test_the_next_page_is_requested_early_and_only_guessed(
+    closed: Cluster, name: str, tmp_path: Path
+) -> None:
+    room = create_room(closed, name, ["ann"])
+    for _ in range(3):
+        say(closed, room, "ann", *["hello"] * 150)
+    closed.call("PATCH", f"/rooms/{room}/messages/200", {"data": {"sequence_number": 7}})
+    send_job = {"method": "POST", "path": f"/queue/{name}", "body": {"next": 1}}
+    responses = closed.call("POST", "/bulk", {"operations": [send_job] * 201})["responses"]
+    with Gateway(closed.url(1)) as gateway:
+        run(closed, "export", tmp_path, nodes=gateway.url)
+        pages = {request.query["after"] for request in gateway.seen(f"{room}/messages")}
+        assert all("connection" not in request.headers for request in gateway.seen("/messages"))
+    assert pages - {"7"} == {"0", "200", "400"}
+    messages = [each for each in lines(tmp_path, "messages") if each["room_id"] == room]
+    assert messages == history(closed, room)
+    jobs = [job["id"] for job in lines(tmp_path, "jobs") if job["queue"] == name]
+    assert jobs == [response["body"]["id"] for response in responses]
+
+
+@pytest.mark.parametrize("status", [None, 401, 429])
+def test_a_kept_connection_that_fails_is_replaced_at_the_same_node(
+    closed: Cluster, name: str, tmp_path: Path, status: int | None
+) -> None:
+    room = create_room(closed, name, ["ann"])
+    say(closed, room, "ann", *["hello"] * 201)
+    failures = [problem(status, "Refused") if status else b"HTTP/1.1 200"]
+
+    def intercept(request: Request) -> bytes | None:
+        return failures.pop() if failures and request.query.get("after") == "200" else None
+
+    with Gateway(closed.url(1)) as one, Gateway(closed.url(1)) as other:
+        one.intercept = other.intercept = intercept
+        run(closed, "export", tmp_path, "--rooms", name, nodes=f"{one.url},{other.url}")
+        assert not failures and not (one.seen("/messages") and other.seen("/messages"))
+    assert lines(tmp_path, "messages") == history(closed, room)
+
+
 def test_erasing_writes_only_where_needed(closed: Cluster, name: str) -> None:
     listed, left, foreign = (create_room(closed, f"{name}/{n}", ["ben"]) for n in range(3))
     public = create_room(closed, name)
