@@ -163,12 +163,15 @@ class Node(Server):
         number: int,
         settings: dict[str, str],
         wrapper: Sequence[str] = (),
-        program: Path = NODE_PROGRAM,
+        other: Path | None = None,
     ) -> None:
-        self.port, self.directory = BASE_PORT + 10 * number, WORK / f"disk{number}/data"
+        """`other` is the node of another build, whose cluster runs beside this build's."""
+        self.program = other or PROGRAMS / "parley-node"
+        base, prefix = (BASE_PORT + 5, "other-") if other else (BASE_PORT, "")
+        self.port, self.directory = base + 10 * number, WORK / f"{prefix}disk{number}/data"
         environment = {
             "NODE_ID": str(number),
-            "PEERS": ",".join(f"{n}=127.0.0.1:{BASE_PORT + 10 * n}" for n in (1, 2, 3)),
+            "PEERS": ",".join(f"{n}=127.0.0.1:{base + 10 * n}" for n in (1, 2, 3)),
             "DATA_DIR": str(self.directory),
             "WEBSOCKET_PORT": str(self.port + 1),
             "PORT": str(self.port + 2),
@@ -179,7 +182,7 @@ class Node(Server):
             **settings,
         }
         self.token = sign(settings["CLUSTER_KEY"]) if settings.get("ACCESS") == "closed" else ""
-        super().__init__(f"node{number}", [*wrapper, str(program)], environment)
+        super().__init__(f"{prefix}node{number}", [*wrapper, str(self.program)], environment)
 
     def get(self, path: str) -> Any:
         self.check_running()
@@ -200,14 +203,21 @@ class Node(Server):
 
     def command(self, *words: str) -> list[str]:
         address = f"127.0.0.1:{self.port + 2}"
-        return [str(PROGRAMS / "parley"), *words, "--node", address, "--timeout", "600s"]
+        return [
+            str(self.program.with_name("parley")),
+            *words,
+            "--node",
+            address,
+            "--timeout",
+            "600s",
+        ]
 
 
 @contextlib.contextmanager
-def cluster(program: Path = NODE_PROGRAM, /, **settings: str) -> Iterator[list[Node]]:
+def cluster(other: Path | None = None, /, **settings: str) -> Iterator[list[Node]]:
     """Three new nodes, the leader first."""
     settings["CLUSTER_KEY"] = secrets.token_hex(32)
-    nodes = [Node(number, settings, program=program) for number in (1, 2, 3)]
+    nodes = [Node(number, settings, other=other) for number in (1, 2, 3)]
     retries.clear()
     try:
         until(lambda: all(node.is_ready() for node in nodes), "the nodes to start", 60)
