@@ -12,6 +12,7 @@ info:
     `x-retry` says how a request is retried after a lost response: `repeat` it, use the same `key`,
     make a new `attempt`, or `never` retry it.
     `x-cluster-version` is the newest cluster version that this node supports.
+    A node that has forwarded a change names the leader in the response header `Parley-Leader`.
 # An open node needs no token.
 security: [{bearer: []}, {}]
 x-cluster-version: 29

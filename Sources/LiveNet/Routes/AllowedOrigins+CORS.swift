@@ -7,7 +7,7 @@ extension AllowedOrigins {
     static let fields: HTTPFields = [
         "Access-Control-Allow-Origin": "*", "Vary": "Origin",
         "Access-Control-Expose-Headers":
-            "ETag, Age, Retry-After, Location, WWW-Authenticate, Parley-TTL",
+            "ETag, Age, Retry-After, Location, WWW-Authenticate, Parley-TTL, Parley-Leader",
     ]
 
     /// The request headers that every route allows. The wildcard does not cover Authorization.

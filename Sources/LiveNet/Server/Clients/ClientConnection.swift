@@ -490,7 +490,12 @@ extension ClientConnection: ConversationCodec {
         context.onRefusal = { limit in
             self.server.onNode { $0.refusals.count(limit, at: $0.loop.now) }
         }
-        return request.response(answer, in: context)
+        var response = request.response(answer, in: context)
+        // The libraries send their next changes there, if they were given its address.
+        if let leader = context.leader, leader != server.settings.node, !context.request.isQuery {
+            response.fields.append("Parley-Leader", leader.description)
+        }
+        return response
     }
 
     func response(_ problem: HTTPProblem) -> HTTPResponse {
