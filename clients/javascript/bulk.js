@@ -129,7 +129,10 @@ export function decodeBulk(bulk, incoming, count) {
   return responses.map(({ status, body, headers }) => {
     const type = status < 400 ? JSON_TYPE : PROBLEM_TYPE;
     /** @param {string} name */
-    const header = (name) => (name === "content-type" ? type : headers?.[name]);
+    const header = (name) => {
+      if (name === "parley-leader") return incoming.header(name);
+      return name === "content-type" ? type : headers?.[name];
+    };
     return { status, header, bytes: NO_BYTES, json: body ?? undefined };
   });
 }

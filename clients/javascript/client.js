@@ -7,9 +7,10 @@ import {
   AttemptError, describe, OutcomeUnknown, ParleyError, refusal, Unavailable,
 } from "./errors.js";
 import { needsRoom, NoRoom, waitForRoom } from "./headroom.js";
+import { LEADER_TIMEOUT } from "./leader.js";
 import { isExposed, Nodes } from "./nodes.js";
 import { getEnv, nodeProcess } from "./platform.js";
-import { build, isBytes, withQuery } from "./request.js";
+import { build, isBytes, suitsLeader, withQuery } from "./request.js";
 import {
   decode, explainUnknownRoute, foreignError, isFromNode, retryableError,
 } from "./responses.js";
@@ -29,10 +30,13 @@ import { Token } from "./token.js";
  * @property {Call} [call] The change that the attempts belong to. `request` begins one by itself.
  * @property {import("./slots.js").Slot} [slot] The one that `request` uses for that.
  * @property {boolean} [once] An attempt that may have arrived is not retried.
+ * @property {boolean} [prefersLeader] The first attempt may go to the leader.
  * @property {AbortSignal} [until] Ends the call like a timeout. Defaults to `closing`.
  * @property {boolean} [hasChannel] Uses a WebSocket, which selects and monitors its own node.
  * @property {import("./unclaimed.js").Unclaimed<import("./index.js").Json>} [unclaimed] Guards the
  *   attempts of `request`.
+ *
+ * @typedef {{cause: string, node?: string, status?: number}} Failure
  *
  * @typedef {import("./platform.js").Incoming & {
  *   node: string, json: import("./index.js").Json, sentAt: number, mayBeStored?: boolean
@@ -177,7 +181,8 @@ export class Client {
     };
     try {
       const guarded = policy.unclaimed?.guard(action) ?? action;
-      return await this.withRetries({ ...policy, call, once }, guarded);
+      const prefersLeader = suitsLeader(request) && !policy.wait && !once;
+      return await this.withRetries({ ...policy, call, once, prefersLeader }, guarded);
     } finally {
       if (!policy.call) call?.end();
     }
@@ -247,6 +252,7 @@ export class Client {
       if (incoming.status === 401) this.token.onRefused(token);
       throw foreignError(incoming, hasWaited(attempt, sentAt));
     }
+    this.nodes.onResponse(attempt, incoming, platform, this.closing);
     const mayBeStored = earlierAt !== undefined;
     return { ...incoming, node: attempt.node, json, sentAt: earlierAt ?? sentAt, mayBeStored };
   }
@@ -275,7 +281,8 @@ export class Client {
     return this.#withPermit(policy, action).catch((error) => {
       if (!(error instanceof NoRoom)) throw error;
       const claim = { ackToken: error.job.ackToken };
-      const retry = () => this.#withPermit(policy, (at) => action(Object.assign(at, claim)));
+      const again = { ...policy, prefersLeader: false };
+      const retry = () => this.#withPermit(again, (at) => action(Object.assign(at, claim)));
       return waitForRoom(error, retry, policy.call, policy.signal, policy.until ?? this.closing);
     });
   }
@@ -312,25 +319,27 @@ export class Client {
   async #tryNodes(policy, action, deadline) {
     const { signal, timeout = this.timeout, wait = 0, until: end = this.closing, call } = policy;
     const waitUntil = now() + wait;
-    // A connection to a healthy node can die silently. Leave time for another attempt.
-    const attemptTimeout = policy.once || policy.hasChannel
-      ? Infinity
-      : Math.max(3, timeout * 2 / 3);
+    const attemptTimeout = policy.once || policy.hasChannel ? Infinity : maxAttemptTime(timeout);
     let wasUnauthorized = false;
-    /** @type {{cause: string, node?: string, status?: number}} */
+    /** @type {Failure} */
     let last = { cause: "timed out" };
     const onAlive = () => deadline = Math.max(deadline, Math.min(now(), waitUntil) + timeout);
+    const leader = this.#leaderFor(policy, deadline);
 
-    for (let attempts = 1; now() < deadline && !end.aborted && !signal?.aborted; attempts++) {
-      const [node, startedAt, scope] = [this.nodes.current, now(), new Scope(signal, end)];
-      const attemptWait =
-        Math.ceil(Math.min(MAX_WAIT, Math.max(0, waitUntil - startedAt)) * 1e3) / 1e3;
-      const attempt = { node, signal: scope.signal, sent: false, wait: attemptWait };
-      const seconds = attemptWait + Math.min(deadline - startedAt, attemptTimeout);
+    // The attempt at the leader has the number 0, and does not count toward a round of the nodes.
+    for (let attempts = leader ? 0 : 1; now() < deadline && !end.aborted; attempts++) {
+      signal?.throwIfAborted();
+      const target = leader && attempts === 0 ? leader : { node: this.nodes.current };
+      const [startedAt, scope, isAtLeader] = [now(), new Scope(signal, end), target === leader];
+      const attempt = { ...target, signal: scope.signal, sent: false, wait: timeTo(waitUntil) };
+      const seconds =
+        isAtLeader ? LEADER_TIMEOUT : attempt.wait + Math.min(deadline - startedAt, attemptTimeout);
       scope.defer(after(seconds, () => scope.abort(new AttemptError("no answer"))));
       let failure;
       try {
-        return await race(this.#attempt(attempt, scope, policy, action, onAlive), scope.signal);
+        const result =
+          isAtLeader ? action(attempt) : this.#attempt(attempt, scope, policy, action, onAlive);
+        return await race(result, scope.signal);
       } catch (error) {
         if (signal?.aborted && attempt.sent) call?.onDoubt(startedAt);
         signal?.throwIfAborted();
@@ -345,7 +354,7 @@ export class Client {
       const isFirst401 = status === 401 && (!wasUnauthorized || isAfterWait);
       wasUnauthorized = status === 401;
       if (isFirst401 && this.token.canChange && !(failure instanceof AttemptError)) {
-        last = { cause: "the token was refused", node, status };
+        last = { cause: "the token was refused", node: attempt.node, status };
         if (isAfterWait) onAlive();
         continue;
       }
@@ -358,6 +367,9 @@ export class Client {
         call.onDoubt(startedAt);
         deadline = policy.once ? 0 : Math.min(deadline, call.deadline);
       }
+      // Also after a rate limit, which each node counts separately.
+      if (isAtLeader) this.nodes.dropLeader(target);
+      if (isAtLeader && !failure.keepNode) continue;
       if (!failure.keepNode && !policy.hasChannel) this.nodes.failOver(attempt);
       // A proxy that cuts off long polls says nothing about the node behind it.
       const mayBeCut = isAfterWait && !policy.once && failure.isForeign;
@@ -375,10 +387,17 @@ export class Client {
       }
     }
     signal?.throwIfAborted();
-    const cause = end.aborted ? describe(end.reason) : last.cause;
-    throw call?.isInDoubt
-      ? new OutcomeUnknown(`The change may have been applied: ${cause}`, last)
-      : new Unavailable(`No node could serve the request: ${cause}`, last);
+    throw outageError(end.aborted ? { ...last, cause: describe(end.reason) } : last, call);
+  }
+
+  /**
+   * The leader, if the first attempt of a call goes there.
+   * @param {Policy} policy
+   * @param {number} deadline
+   */
+  #leaderFor({ prefersLeader, call }, deadline) {
+    const leader = prefersLeader && !call?.isInDoubt ? this.nodes.otherLeader : undefined;
+    return leader && deadline - now() >= 4 * LEADER_TIMEOUT ? leader : undefined;
   }
 
   /**
@@ -474,6 +493,32 @@ function hasWaited({ wait }, sentAt) {
  */
 function minAttemptTime(timeout) {
   return Math.min(1, timeout / 10);
+}
+
+/**
+ * A connection to a healthy node can die silently. This leaves time for another attempt.
+ * @param {number} timeout
+ */
+function maxAttemptTime(timeout) {
+  return Math.max(3, timeout * 2 / 3);
+}
+
+/**
+ * How long a node is asked to wait, rounded up to milliseconds.
+ * @param {number} end
+ */
+function timeTo(end) {
+  return Math.ceil(Math.min(MAX_WAIT, Math.max(0, end - now())) * 1e3) / 1e3;
+}
+
+/**
+ * @param {Failure} last
+ * @param {Call | undefined} call
+ */
+function outageError(last, call) {
+  return call?.isInDoubt
+    ? new OutcomeUnknown(`The change may have been applied: ${last.cause}`, last)
+    : new Unavailable(`No node could serve the request: ${last.cause}`, last);
 }
 
 /**

@@ -20,7 +20,7 @@ export interface ParleyOptions {
   reuseToken?: boolean;
   /** The time limit for one call, including retries. Default: 30. */
   timeout?: number;
-  /** If false, start with the first node instead of a random one. */
+  /** If false, start with the first node instead of a random one, and do not look for the leader. */
   shuffle?: boolean;
   /** If false, every call has its own request. By default, concurrent calls share one. */
   batching?: boolean;

@@ -6,7 +6,7 @@ import { countFitting, encodeBulk, encodeOperation, forCall, MAX_OPERATIONS } fr
 import { encode, hasOpaqueBody } from "./client.js";
 import { OutcomeUnknown, ParleyError, refusal } from "./errors.js";
 import { needsRoom } from "./headroom.js";
-import { build } from "./request.js";
+import { build, suitsLeader } from "./request.js";
 import { decode, retryableError } from "./responses.js";
 import { POSITION_REQUIRED } from "./slots.js";
 import { checkSeconds, now } from "./time.js";
@@ -57,9 +57,12 @@ export function toPart(client, request) {
 export async function tryBulk(client, parts, policy) {
   if (parts.length < 2 || !client.batcher.canUse(client.nodes.current)) return [];
   const call = parts[0].call && client.beginOwn();
+  const leader = client.nodes.otherLeader;
+  const prefersLeader = leader && client.batcher.canUse(leader.node) &&
+    parts.every((part) => suitsLeader(part.request) && !part.call?.isInDoubt);
   let attempts = 0;
   return await together(parts, call, () =>
-    client.withRetries({ ...policy, call }, async (attempt) => {
+    client.withRetries({ ...policy, call, prefersLeader }, async (attempt) => {
       return ++attempts > 1 ? [] : await sendBulk(client, attempt, parts);
     }));
 }
@@ -80,6 +83,7 @@ async function sendBulk(client, attempt, parts) {
   const responses =
     await client.batcher.sendBulk(platform, attempt, operations, token && `Bearer ${token}`) ?? [];
   attempt.signal.throwIfAborted();
+  if (responses[0]) client.nodes.onResponse(attempt, responses[0], platform, client.closing);
   const answers = responses.map((each) => ({ ...each, json: decode(each), node, sentAt }));
   if (answers[0]?.status === POSITION_REQUIRED) {
     attempt.sent = false;

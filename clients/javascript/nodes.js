@@ -2,6 +2,7 @@
 
 import { kindOf } from "./arguments.js";
 import { AttemptError, describe } from "./errors.js";
+import { findNode, isSameTarget, LeaderTracker } from "./leader.js";
 import { getEnv } from "./platform.js";
 import { now } from "./time.js";
 
@@ -17,6 +18,7 @@ export class Nodes {
   #names = new Map();
   /** @type {Set<string>} The nodes whose clocks have seemed wrong. */
   #skewed = new Set();
+  #leader = new LeaderTracker();
   #shuffles;
 
   /**
@@ -66,6 +68,43 @@ export class Nodes {
     return resolve && this.#names.get(node)?.choose(resolve);
   }
 
+  /** The leader, if it is known, is still listed, and is not the node in use anyway. */
+  get otherLeader() {
+    const { target } = this.#leader;
+    if (!target) return undefined;
+    const { node, addresses: [address] = [] } = target;
+    const index = this.#names.get(node)?.addresses.indexOf(address) ?? 0;
+    const isListed = this.list.includes(node) && (!address || index >= 0);
+    if (!isListed) this.#leader.drop(target);
+    return isListed && (node !== this.current || index > 0) ? target : undefined;
+  }
+
+  /**
+   * Looks for the leader that a response names, unless the user has chosen the order of the nodes.
+   * @param {Target} from
+   * @param {import("./platform.js").Incoming} incoming
+   * @param {import("./platform.js").Platform} platform
+   * @param {AbortSignal} closing
+   */
+  onResponse(from, incoming, platform, closing) {
+    const name = incoming.header("parley-leader");
+    if (!name || !this.#shuffles) return;
+    /** @param {string} node */
+    const othersAt = async (node) => {
+      const isResolved = await this.addressesOf(node, platform);
+      const addresses = isResolved && this.#names.get(node)?.addresses;
+      const targets = addresses?.map((address) => ({ node, addresses: [address] })) ?? [{ node }];
+      return targets.filter((target) => !isSameTarget(target, from));
+    };
+    const search = () => findNode(name, this.list.map(othersAt), platform, closing);
+    this.#leader.onHint(name, from, search);
+  }
+
+  /** @param {Target} target */
+  dropLeader(target) {
+    this.#leader.drop(target);
+  }
+
   /**
    * Returns an error that fails over if a node calls the token expired or not yet valid, and this
    * machine's clock disagrees. If all clocks seem wrong, ours is.
@@ -86,6 +125,7 @@ export class Nodes {
    * @param {Target} target
    */
   failOver({ node, addresses }) {
+    this.#leader.drop({ node, addresses });
     if (node !== this.current || this.#names.get(node)?.failOver(addresses?.[0])) return;
     this.current = this.#order[(this.#order.indexOf(node) + 1) % this.#order.length];
   }
@@ -115,6 +155,11 @@ class HostName {
 
   get count() {
     return this.#addresses.length;
+  }
+
+  /** @returns {readonly string[]} */
+  get addresses() {
+    return this.#addresses;
   }
 
   /** @param {(host: string) => Promise<string[]>} resolve */

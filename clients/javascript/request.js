@@ -11,10 +11,18 @@ import { routes } from "./routes.js";
  * @property {Record<string, string>} headers
  * @property {unknown} [body]
  * @property {import("./routes.js").Route["retry"]} retry
+ * @property {boolean} [routeSuitsLeader]
  * @property {import("./slots.js").Call} [call] Set while a change is being sent.
  * @property {boolean} [acceptsInvalidJSON] A success with invalid JSON still counts as a node's.
  * @property {import("./headroom.js").JobContext} [job] The job that it acknowledges.
  */
+
+/**
+ * A node checks tokens and signals against its own copy, which must have the client's own
+ * revocations and bans. So only these changes go to the leader. A renewal has no time for a detour.
+ */
+const LEADER_ROUTES =
+  /^(?!lock\.renew|queue\.extend)(lock|queue|cache|register|batch|room\.publish)/;
 
 /**
  * @param {string} id
@@ -62,7 +70,16 @@ export function build(id, name, { body, ...parameters } = {}) {
     headers["Content-Type"] = BYTES_TYPE;
   }
   const { method, retry } = route;
-  return { method, path: withQuery(path, String(query)), headers, body, retry };
+  const routeSuitsLeader = LEADER_ROUTES.test(id);
+  return { method, path: withQuery(path, String(query)), headers, body, retry, routeSuitsLeader };
+}
+
+/**
+ * True for a change that loses nothing if it has to be repeated at another node.
+ * @param {Request} request
+ */
+export function suitsLeader({ routeSuitsLeader, retry }) {
+  return routeSuitsLeader === true && retry === "key";
 }
 
 /**

@@ -27,7 +27,7 @@ CELERY = {
 JAVASCRIPT = {
     "basics": "json arguments errors routes time platform pace bytes",
     "wire": "request responses bulk messages streams slots browser node node-socket",
-    "transport": "token nodes headroom batcher client",
+    "transport": "token leader nodes headroom batcher client",
     "calls": "call many lease channel unclaimed grants loads acks entries",
     "services": "values watches lock images downloads jobs failures delivery worker"
     " subscription feed signals inbox chat room-list room",

@@ -158,6 +158,9 @@ END
 BEGIN("/clients/javascript/json.js")
 #embed "../../../../clients/javascript/json.js"
 END
+BEGIN("/clients/javascript/leader.js")
+#embed "../../../../clients/javascript/leader.js"
+END
 BEGIN("/clients/javascript/lease.js")
 #embed "../../../../clients/javascript/lease.js"
 END

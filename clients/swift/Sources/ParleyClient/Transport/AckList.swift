@@ -41,6 +41,8 @@ enum AckList {
             ["acknowledged": 200, "stale": 409][$0.string ?? ""]
         }
         guard statuses.count == count else { return nil }
-        return statuses.map { Parley.Answer(status: $0, headers: [:], node: answer.node) }
+        return statuses.map {
+            Parley.Answer(status: $0, headers: answer.headers, node: answer.node)
+        }
     }
 }

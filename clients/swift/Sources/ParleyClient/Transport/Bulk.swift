@@ -64,9 +64,11 @@ enum Bulk {
         let responses: [Parley.Answer] = parts(of: list).compactMap { text in
             let fields = members(of: text)
             guard let status = decode(Int.self, fields["status"]) else { return nil }
+            var headers = decode([String: String].self, fields["headers"]) ?? [:]
+            headers[LeaderTracker.header] = answer.headers[LeaderTracker.header]
             return Parley.Answer(
-                status: status, headers: decode([String: String].self, fields["headers"]) ?? [:],
-                node: answer.node, bytes: Data(fields["body"] ?? Data()), sentAt: answer.sentAt,
+                status: status, headers: headers, node: answer.node,
+                bytes: Data(fields["body"] ?? Data()), sentAt: answer.sentAt,
                 isRetryInDoubt: answer.isRetryInDoubt)
         }
         return responses.count == count ? responses : nil

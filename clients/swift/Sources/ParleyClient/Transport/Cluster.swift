@@ -120,7 +120,7 @@ final class Cluster {
     {
         var mayRenewToken = token.isRenewable
         while true {
-            let node = try await retry.node(within: min(5, request.attemptTimeout))
+            let node = try await retry.node(for: request)
             let token = try await self.token(for: retry)
             let sentAt = now()
             let wait = max(0, waitDeadline - now())
@@ -185,10 +185,14 @@ final class Cluster {
     private func attempt(
         _ request: Request, at node: Node, token: String, wait: Double, _ retry: inout RetryState
     ) async throws -> Parley.Answer {
+        let deadline = retry.attemptDeadline
         while true {
             let answer = try await send(
                 request.withKeys(isInDoubt: retry.isInDoubt), to: node, token: token, wait: wait,
-                until: retry.deadline)
+                until: deadline)
+            if let name = answer.headers[LeaderTracker.header], let nodes = try? nodes.get() {
+                nodes.leader.onHint(name, from: node, among: nodes.all)
+            }
             // The operations of a bulk have one position.
             guard let offered = answer.offeredPosition, let key = request.keys.first else {
                 return request.explainingOlderNode(answer).explainingUnknownRoute(of: request)
@@ -274,6 +278,10 @@ final class Cluster {
     }
 
     func failOver(from node: Node) { try? nodes.get().failOver(from: node) }
+
+    var otherLeader: Node? { try? nodes.get().otherLeader }
+
+    func dropLeader(_ node: Node) { try? nodes.get().leader.drop(node) }
 
     /// Returns early when the client is closed.
     func sleep(until deadline: Double) async throws {

@@ -23,7 +23,7 @@ final class Node {
     private var idle: [(connection: Connection, since: Double)] = []
     private var busy: [ObjectIdentifier: Connection] = [:]
     private var isClosed = false
-    private var isRetired = false
+    private(set) var isRetired = false
     private var lastResponseAt = -Double.infinity
     /// The `/health` request in flight, shared by all waiting requests.
     private var probe: Task<Void, any Error>?

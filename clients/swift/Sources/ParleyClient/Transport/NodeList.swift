@@ -13,6 +13,7 @@ final class NodeList {
     private static let lookupInterval = 1.0
 
     private(set) var all: [Node]
+    nonisolated let leader = LeaderTracker()
     private var index = 0
     /// Nodes that a name no longer resolves to, but that still have requests in flight.
     private var retired: [Node] = []
@@ -41,8 +42,12 @@ final class NodeList {
         return all[index]
     }
 
+    /// The leader, if it is known and is not the node in use anyway.
+    var otherLeader: Node? { isClosed || leader.node === all[index] ? nil : leader.node }
+
     /// Many requests fail together when a node does. Only the first one switches nodes.
     func failOver(from node: Node) {
+        leader.drop(node)
         guard all[index] === node else { return }
         index = (index + 1) % all.count
         lookUp(node.address)
@@ -80,7 +85,10 @@ final class NodeList {
         let added = Self.ordered(ips.filter { ip in !kept.contains { $0.ip == ip } })
             .map { Node(address, ip: $0, caFile: caFile, timeout: timeout) }
         let removed = known.filter { node in !kept.contains { $0 === node } }
-        for node in removed { node.retire() }
+        for node in removed {
+            node.retire()
+            leader.drop(node)
+        }
         retired = (retired + removed).filter(\.isBusy)
         // The nodes of one name are adjacent.
         let start = all.firstIndex { $0.address == address } ?? 0

@@ -8,9 +8,17 @@ struct Request: Sendable {
     private static let grantingIDs: Set = [
         "lock.acquire", "queue.receive", "queue.take", "image.begin",
     ]
+    /// A node checks tokens and signals against its own copy, which must have the client's own
+    /// revocations and bans. So only these changes go to the leader.
+    private static let leaderPrefixes = [
+        "lock.", "queue.", "cache.", "register.", "batch", "room.publish",
+    ]
+    /// A renewal has no time for a detour.
+    private static let renewalIDs: Set = ["lock.renew", "queue.extend"]
 
     let route: Route
     let path: String
+    private let routeSuitsLeader: Bool
     private var query: [String] = []
     var headers: [String: String] = [:]
     var body: Data?
@@ -58,6 +66,8 @@ struct Request: Sendable {
         self.route = route
         isRead = route.retry == .unchanged
         isRetryable = route.retry != .never
+        routeSuitsLeader =
+            Self.leaderPrefixes.contains(where: id.hasPrefix) && !Self.renewalIDs.contains(id)
         writesBytes = id == "cache.set_bytes"
         mayShare = route.isShareable || writesBytes
         var parameters = parameters
@@ -106,6 +116,12 @@ struct Request: Sendable {
     var needsKey: Bool { key == nil && !hasOwnKey && (retry == .key || retry == .attempt) }
 
     var needsCleanup: Bool { late == nil && grantKind != nil }
+
+    /// True for a change that loses nothing if it has to be repeated at another node.
+    var suitsLeader: Bool {
+        guard operations.isEmpty else { return operations.allSatisfy(\.suitsLeader) }
+        return routeSuitsLeader && retry == .key && wait == 0 && !isInDoubt
+    }
 
     var isShareable: Bool { mayShare && wait == 0 && body?.count ?? 0 <= 16 << 10 }
 

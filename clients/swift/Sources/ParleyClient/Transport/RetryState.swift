@@ -16,6 +16,9 @@ struct RetryState {
     private var failures = 0
     private var lastNode: Node?
     private var latestDeadline = Double.infinity
+    private var isFirstAttempt = true
+    /// The current attempt goes to the leader instead of the client's own node.
+    private var isAtLeader = false
     var deadline: Double
     var maxBackoff = Double.infinity
     /// The status of the last response.
@@ -33,6 +36,24 @@ struct RetryState {
         let node = try await cluster.currentNode(until: min(deadline, now() + seconds))
         guard !cluster.isClosed else { throw failure }
         return node
+    }
+
+    /// Like `node(within:)`, but the first attempt of a change may go to the leader.
+    mutating func node(for request: Request) async throws -> Node {
+        let isFirst = exchange(&isFirstAttempt, with: false)
+        if isFirst, let leader = cluster.otherLeader, request.suitsLeader,
+            deadline - now() >= 4 * LeaderTracker.timeout
+        {
+            isAtLeader = true
+            return leader
+        }
+        isAtLeader = false
+        return try await node(within: min(5, request.attemptTimeout))
+    }
+
+    /// The deadline of an attempt that begins now.
+    var attemptDeadline: Double {
+        isAtLeader ? min(deadline, now() + LeaderTracker.timeout) : deadline
     }
 
     /// True once as many attempts have failed as there are nodes.
@@ -66,9 +87,14 @@ struct RetryState {
         async throws
     {
         lastNode = node
-        failures += 1
-        if !keepNode { cluster.failOver(from: node) }
-        if try keepNode || failures.isMultiple(of: cluster.allNodes().count) {
+        if isAtLeader {
+            // Also after a rate limit, which each node counts separately.
+            cluster.dropLeader(node)
+        } else {
+            failures += 1
+            if !keepNode { cluster.failOver(from: node) }
+        }
+        if try keepNode || (!isAtLeader && failures.isMultiple(of: cluster.allNodes().count)) {
             let pause = min(maxBackoff, max(backoff.next(), retryAfter))
             try await cluster.sleep(until: min(deadline, now() + pause))
         }
