@@ -140,6 +140,7 @@ extension World {
     /// Steps a client and performs its effects.
     mutating func stepClient(_ client: Int, _ event: ClientEvent) {
         digest.combine(UInt64(bitPattern: now) << 8 | 0x80 | UInt64(client))
+        if options.load.usesLibraries { hintAtLeader(with: event, client) }
         var out = Outbox<ClientEffect>()
         swap(&out, &clientOutbox)
         let deadline = clients[client].step(
@@ -155,6 +156,14 @@ extension World {
         if imageClients.contains(client), case .images(let user) = clients[client] {
             for stored in user.confirmations { check(stored) }
         }
+    }
+
+    /// A follower names the leader when it answers a change.
+    private mutating func hintAtLeader(with event: ClientEvent, _ client: Int) {
+        guard case .message(.answered(let answer)) = event, !answer.isQuery else { return }
+        let host = clientNetwork.links[client].host
+        guard let leader = nodes[host].base.raft.leader, leader != simNodes[host].id else { return }
+        clients[client].onLeaderHint(leader)
     }
 
     private mutating func perform(_ effect: ClientEffect, _ client: Int) {

@@ -9,8 +9,12 @@ struct LibraryCalls: Equatable, Sendable {
     /// The last one that a node has offered.
     var position: UInt64 = 0
     private var lateAttempts: [ServiceMessage] = []
+    /// Whether the client has the addresses of all nodes, and so sends its changes to the leader.
+    let prefersLeader: Bool
 
     private static let maxLateAttempts = 3
+
+    init(prefersLeader: Bool) { self.prefersLeader = prefersLeader }
 
     /// The request of a new call, as its attempts send it.
     mutating func begin(_ request: ServiceMessage, _ prng: inout Prng) -> ServiceMessage {

@@ -29,6 +29,12 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             } ?? false
         }
 
+        /// True for a change that a library may send to the leader: one that it can repeat.
+        var suitsLeader: Bool {
+            !request.isQuery && isIdempotent && request.service != Members.number
+                && Services.traits(of: request).maxWait == .zero
+        }
+
         /// An idempotency key records only a success, so a delayed attempt may succeed after its
         /// retry has failed. A call records a refusal too, unless it asks for a retry. The
         /// operations of a bulk may have been executed by different attempts, and so out of order.
@@ -106,7 +112,13 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
 
     /// Has no effect on a client that has a session or follows orders.
     package mutating func actAsLibrary() {
-        if !options.usesSession, !options.isScripted { library = LibraryCalls() }
+        guard !options.usesSession, !options.isScripted else { return }
+        library = LibraryCalls(prefersLeader: prng.chance(1, in: 2))
+    }
+
+    /// A follower has named the leader in its answer to a change.
+    mutating func onLeaderHint(_ leader: NodeID) {
+        if library?.prefersLeader == true, !isQuiescing { dialer.leader = leader }
     }
 
     package var handledJob: JobLease? { workload.handledJob }
@@ -163,6 +175,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             isQuiescing = true
             orders = []
             dialer.isPinned = false
+            dialer.leader = nil
             nextActionAt = now
         case .order(let order): onOrder(order)
         }
@@ -243,6 +256,9 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
 
     private mutating func attempt() {
         guard var current = pending else { return }
+        if library?.prefersLeader == true {
+            if dialer.move(toLeader: current.suitsLeader, now, into: &out) { return }
+        }
         current.isSent = true
         if !isQuiescing, let named = current.named, library?.holdsBack(named, &prng) == true {
             pending = current
@@ -259,7 +275,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         // A client that asks for the longest possible wait gives up much sooner.
         let wait = request.maxWait
         let maxWait = wait < RequestRules.waits.upperBound ? max(wait, .zero) * options.pace : .zero
-        timeoutAt = now + options.timeout + maxWait
+        timeoutAt = now + (dialer.isAtLeader ? options.timeout / 6 : options.timeout + maxWait)
         if !options.isScripted, !isQuiescing, prng.chance(1, in: 12) {
             // Disconnect early, while the answer is in flight or the request is waiting.
             let wait = prng.chance(1, in: 2) ? .zero : maxWait
@@ -423,6 +439,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
 
     private mutating func onFailure(_ error: RequestError) {
         timeoutAt = nil
+        if dialer.isAtLeader, error.isTransient { dialer.leader = nil }
         nextActionAt = now + prng.interval(from: .milliseconds(50), to: .milliseconds(400))
         if isOpeningSession {
             isOpeningSession = false

@@ -49,6 +49,16 @@ public enum SimClient: Equatable, Sendable {
         }
     }
 
+    /// Passes on what the header `Parley-Leader` would say.
+    package mutating func onLeaderHint(_ leader: NodeID) {
+        switch consume self {
+        case .service(var client):
+            client.onLeaderHint(leader)
+            self = .service(client)
+        case let other: self = other
+        }
+    }
+
     /// True if the client's requests go through the real HTTP parser as bytes.
     package var speaksHTTP: Bool {
         switch self {

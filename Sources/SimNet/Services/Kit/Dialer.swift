@@ -16,6 +16,10 @@ public struct Dialer: Equatable, Sendable {
     private var failures = 0
     /// Reconnect to the same node after every failure.
     public var isPinned = false
+    /// The node that the client takes for the leader. It is forgotten when a connection to it fails.
+    package var leader: NodeID?
+    /// The leader, while the connection goes there instead of to the client's own node.
+    private var detour: NodeID?
 
     static let connectTimeout = Interval.seconds(2)
 
@@ -27,6 +31,8 @@ public struct Dialer: Equatable, Sendable {
     }
 
     public var isOpen: Bool { state == .open }
+
+    package var isAtLeader: Bool { detour != nil }
 
     public var deadline: Instant? {
         switch state {
@@ -42,7 +48,7 @@ public struct Dialer: Equatable, Sendable {
         switch state {
         case .down(let until):
             guard now >= until else { return }
-            out.emit(.connect(nodes[next]))
+            out.emit(.connect(detour ?? nodes[next]))
             state = .opening(until: now + Dialer.connectTimeout)
         case .opening(let until):
             guard now >= until else { return }
@@ -58,13 +64,30 @@ public struct Dialer: Equatable, Sendable {
     }
 
     /// The connection was lost or refused. After a backoff, the next attempt goes to a random node,
-    /// which may be the same one.
+    /// which may be the same one. From the leader, the client returns to its own node at once.
     public mutating func connectionLost(_ now: Instant, _ prng: inout Prng) {
         if case .down = state { return }
+        guard detour.take() == nil else {
+            leader = nil
+            return state = .down(until: now)
+        }
         failures = min(failures + 1, 6)
         if !isPinned { next = prng.int(in: 0..<nodes.count) }
         let maxBackoff = Interval.milliseconds(20) * Int64(1 << failures)
         state = .down(until: now + prng.interval(from: .milliseconds(10), to: maxBackoff))
+    }
+
+    /// Moves an open connection to the leader, or back to the client's own node. Returns false if it
+    /// stays. A library has connections to both.
+    package mutating func move(
+        toLeader: Bool, _ now: Instant, into out: inout Outbox<ClientEffect>
+    ) -> Bool {
+        let target = nodes.first { toLeader && $0.number == leader?.number && $0 != nodes[next] }
+        guard target != detour else { return false }
+        detour = target
+        out.emit(.disconnect)
+        state = .down(until: now)
+        return true
     }
 
     /// Connects to this node immediately, and to no other while `isPinned` is set.
