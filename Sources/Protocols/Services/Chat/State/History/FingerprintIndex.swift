@@ -35,7 +35,7 @@ struct FingerprintIndex: Sequence, Sendable {
         let (bucket, offset) = position(of: item)
         buckets[bucket].insert(item, at: offset)
         count += 1
-        if count > buckets.count * maxLoad { resize(bits: bits + 1) }
+        if count > buckets.count * maxLoad { splitBuckets() }
     }
 
     mutating func remove(_ item: Item) {
@@ -43,7 +43,7 @@ struct FingerprintIndex: Sequence, Sendable {
         guard offset < buckets[bucket].count, buckets[bucket][offset] == item else { return }
         buckets[bucket].remove(at: offset)
         count -= 1
-        if bits > 0, 6 * count < buckets.count * maxLoad { resize(bits: bits - 1) }
+        if bits > 0, 6 * count < buckets.count * maxLoad { mergeBuckets() }
     }
 
     /// Where the item is or would be inserted.
@@ -60,13 +60,24 @@ struct FingerprintIndex: Sequence, Sendable {
         return (bucket, offset)
     }
 
-    private mutating func resize(bits: Int) {
-        let items = buckets.flatMap { $0 }
-        var start = 0
-        buckets = (0..<1 << bits).map { (bucket: UInt64) in
-            let end = items[start...].prefix { $0.fingerprint >> (64 - bits) == bucket }.endIndex
-            return Array(items[exchange(&start, with: end)..<end])
+    /// Each bucket keeps its memory for its lower half. All nodes do this at the same entry, so the
+    /// whole cluster waits for it.
+    private mutating func splitBuckets() {
+        bits += 1
+        var old = exchange(&buckets, with: [])
+        buckets.reserveCapacity(2 * old.count)
+        for index in old.indices {
+            var lower = exchange(&old[index], with: [])
+            let kept = lower.prefix { ($0.fingerprint >> (64 - bits)) & 1 == 0 }.count
+            let upper = Array(lower[kept...])
+            lower.removeLast(upper.count)
+            buckets.append(lower)
+            buckets.append(upper)
         }
-        self.bits = bits
+    }
+
+    private mutating func mergeBuckets() {
+        bits -= 1
+        buckets = stride(from: 0, to: buckets.count, by: 2).map { buckets[$0] + buckets[$0 + 1] }
     }
 }
