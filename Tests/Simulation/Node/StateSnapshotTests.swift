@@ -88,6 +88,24 @@ struct StateSnapshotTests {
         #expect(driver.state != before)
     }
 
+    @Test("a room with many message keys is encoded in short steps")
+    func busyRoom() throws {
+        var driver = StateDriver()
+        let session = driver.openNode()
+        _ = driver.run(session, 1, createOperation(1))
+        _ = driver.run(session, 2, joinOperation(1, "alice"))
+        for id: UInt64 in 3...1_000 {
+            _ = driver.run(session, id, sendOperation("a", id: id, key: "key \(id)"), below: id)
+        }
+        var encoder = driver.state.makeEncoder()
+        var work = [0]
+        while !encoder.encode(for: 1) { work.append(encoder.work) }
+        #expect(zip(work, work.dropFirst()).allSatisfy { $1 - $0 < encoder.work / 5 })
+        var decoder = try StateDecoder(encoder.finish(), into: ReplicatedState())
+        while try !decoder.decode(for: 500) {}
+        #expect(decoder.state == driver.state)
+    }
+
     @Test("an incremental snapshot is consistent despite concurrent writes")
     func parts() throws {
         var driver = large()
@@ -110,7 +128,6 @@ struct StateSnapshotTests {
                 below: number)
         }
         #expect(parts > 20)
-        // A room is always encoded as a whole.
         #expect(maxWork < 30_000)
         let chunks = encoder.finish()
         #expect(chunks == before.snapshotChunks())

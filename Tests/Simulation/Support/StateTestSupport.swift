@@ -124,13 +124,12 @@ extension Service {
         var writer = SnapshotWriter()
         writer.item { $0.write(byte: SnapshotReader.formatVersion) }
         writer.item { $0.write(fixed64: 0) }
-        var count = 0
-        while parts.writeNext(to: &writer) { count += 1 }
+        while parts.writeNext(to: &writer) {}
         let chunks = writer.finish()
         func read(_ chunks: [[UInt8]]) throws(DecodeError) -> Self {
             var reader = try SnapshotReader(chunks)
             var state = Self()
-            for _ in 0..<count {
+            while reader.stream.remaining > 0 {
                 let kind = try reader.stream.byte()
                 try state.restore(kind, from: &reader, at: .zero)
             }

@@ -249,7 +249,8 @@ public enum EntrySharing: Equatable, Sendable {
 
 /// Writes a service's state, one part at a time.
 public protocol SnapshotParts: Sendable {
-    /// Writes the next part, which must start with a nonzero byte. Returns false if none is left.
+    /// Writes the next part, which must start with a nonzero byte, or continues a long one. Returns
+    /// false if nothing is left.
     mutating func writeNext(to writer: inout SnapshotWriter) -> Bool
 }
 

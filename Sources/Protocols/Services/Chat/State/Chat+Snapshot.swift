@@ -19,6 +19,7 @@ extension Chat {
         fileprivate var header: Chat?
         fileprivate var rooms: OrderedMap<UniqueID, Room>.Iterator
         fileprivate var usersByKey: OrderedMap<Rooms.MembershipKey, [TextKey]>.Iterator
+        fileprivate var room: RoomEncoder?
         fileprivate var pendingOwner: String?
         fileprivate var supplement: RoomSupplement?
 
@@ -35,6 +36,8 @@ extension Chat {
                 writer.item { $0.write(chat.rooms.erasureCount) }
                 guard chat.rooms.lastErasure > .zero else { return true }
                 writer.item { $0.write(kind: Part.lastErasure.rawValue, chat.rooms.lastErasure) }
+            } else if room?.writeNext(to: &writer) == true {
+                return true
             } else if let owner = pendingOwner {
                 pendingOwner = nil
                 begin(.owner)
@@ -43,7 +46,7 @@ extension Chat {
                 return true
             } else if let (_, room) = rooms.next() {
                 begin(.room)
-                room.encode(into: &writer)
+                self.room = RoomEncoder(beginning: room, in: &writer)
                 pendingOwner = room.owner
                 supplement = RoomSupplement(room)
             } else if let (key, users) = usersByKey.next() {

@@ -119,7 +119,16 @@ package struct MessageKeys: Sendable {
     private static func bytes(of message: KeyedMessage) -> Int { keyBytes + Int(message.keyLength) }
 
     /// The messages with their users and client message IDs, oldest first.
-    func forEach(_ body: (KeyedMessage, TextSlice, TextSlice) -> Void) { queue.forEach(body) }
+    func forEach(_ body: (KeyedMessage, TextSlice, TextSlice) -> Void) {
+        for block in blockIndices { forEach(inBlock: block, body) }
+    }
+
+    /// Each block has a few dozen messages.
+    var blockIndices: Range<Int> { queue.blockIndices }
+
+    func forEach(inBlock block: Int, _ body: (KeyedMessage, TextSlice, TextSlice) -> Void) {
+        queue.forEach(inBlock: block, body)
+    }
 }
 
 extension MessageKeys {
@@ -237,10 +246,11 @@ private struct MessageQueue: Equatable, Sendable {
         return items[offset].message.sequence == sequence ? (block, offset) : nil
     }
 
-    func forEach(_ body: (Element) -> Void) {
-        for (index, block) in blocks.enumerated() {
-            for offset in offsets(in: index) { body(block[offset]) }
-        }
+    var blockIndices: Range<Int> { blocks.indices }
+
+    func forEach(inBlock index: Int, _ body: (Element) -> Void) {
+        let block = blocks[index]
+        for offset in offsets(in: index) { body(block[offset]) }
     }
 
     /// Compares the messages, regardless of how they are divided into blocks.

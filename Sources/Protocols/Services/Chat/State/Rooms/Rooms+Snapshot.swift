@@ -50,24 +50,56 @@ extension Rooms.MembershipKey {
     }
 }
 
+/// Writes a room in short steps, because its history and its message keys can take megabytes.
+struct RoomEncoder: Sendable {
+    private var historyBlocks: ArraySlice<HistoryBlock>
+    /// Precedes the keys. Nil once it is written.
+    private var keysHeader: (count: Int, sweepAt: ClusterTime?)?
+    private let keys: MessageKeys
+    private var keyBlocks: Range<Int>
+
+    /// Writes the room's own fields.
+    init(beginning room: Room, in writer: inout SnapshotWriter) {
+        room.encodeHeader(into: &writer)
+        historyBlocks = room.history.blocks[...]
+        keysHeader = (room.keys.count, room.sweepAt)
+        keys = room.keys
+        keyBlocks = room.keys.blockIndices
+    }
+
+    /// Returns false if nothing is left.
+    mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
+        if let block = historyBlocks.popFirst() {
+            block.encode(into: &writer)
+        } else if let (count, sweepAt) = keysHeader.take() {
+            writer.item { stream in
+                stream.write(count: count)
+                sweepAt.write(to: &stream)
+            }
+        } else if let block = keyBlocks.popFirst() {
+            writer.item { stream in
+                keys.forEach(inBlock: block) { message, user, id in
+                    stream.write(
+                        fields: user, id, message.id, message.sequence, message.at, message.stamp)
+                }
+            }
+        } else {
+            return false
+        }
+        return true
+    }
+}
+
 extension Room {
-    func encode(into writer: inout SnapshotWriter) {
+    fileprivate func encodeHeader(into writer: inout SnapshotWriter) {
         writer.item { stream in
             stream.write(
                 fields: id, name, creator, description, admin, createdAt, creationIndex.rawValue,
                 host)
             stream.write(fields: deletion, prepared)
             encodeRemoteMembers(into: &stream)
-        }
-        history.encode(into: &writer)
-        writer.item { stream in
-            stream.write(count: keys.count)
-            sweepAt.write(to: &stream)
-        }
-        keys.forEach { message, user, id in
-            writer.item {
-                $0.write(fields: user, id, message.id, message.sequence, message.at, message.stamp)
-            }
+            stream.write(count: history.blocks.count)
+            stream.write(history.firstSequence)
         }
     }
 
@@ -134,14 +166,6 @@ extension Room {
 }
 
 extension History {
-    fileprivate func encode(into writer: inout SnapshotWriter) {
-        writer.item {
-            $0.write(count: blocks.count)
-            $0.write(firstSequence)
-        }
-        for block in blocks { block.encode(into: &writer) }
-    }
-
     fileprivate init(
         reading reader: inout SnapshotReader, stamp: ClusterTime
     ) throws(DecodeError) {
