@@ -45,6 +45,9 @@ final class ClientBudgets: Sendable {
     /// True while more than half of the memory is in use.
     var isLowOnMemory: Bool { lowOnMemory.load(ordering: .relaxed) }
 
+    /// How much more the clients can take before memory is low.
+    var spareBytes: Int { max(0, limit / 2 - state.withLock { $0.pool.used }) }
+
     /// Changes a connection's charge and evicts connections if that exceeds the limit. Returns
     /// whether the connection is still in the pool, and whether any loop has pending evictions.
     func update(

@@ -55,6 +55,7 @@ extension LiveNode {
             Metric("log_written_bytes_total", storage.bytesWritten, "Bytes written to the log."),
             Metric("log_memory_bytes", node.raft.log.residentBytes, "Entries held in memory."),
             Metric("disk_free_bytes", diskFreeBytes, "Free space for the data directory."),
+            Metric("image_cache_bytes", images.cacheBytes, "Memory for recent downloads."),
             Metric("image_disk_free_bytes", images.measure()?.free ?? 0, "Free space for images."),
             Metric(
                 "image_disk_writable", node.imageDiskReport.trouble == nil ? 1 : 0,

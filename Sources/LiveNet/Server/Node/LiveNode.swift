@@ -273,6 +273,10 @@ public final class LiveNode: PeerLinkOwner {
         }
         clients = ClientLoops(
             loop: loop, log: log, settings: settings, descriptorLimit: descriptorLimit)
+        // Unlike the clients' memory, the default limit of the state adapts to a small container.
+        images.cacheLimit = { [budgets = clients.budgets, most = settings.limits.stateBytes / 4] in
+            min(budgets.spareBytes, most)
+        }
         loop.onMessageExchange { [self] in
             publishClusterView()
             clients.exchange(with: self)
@@ -419,8 +423,10 @@ public final class LiveNode: PeerLinkOwner {
             if proposes, let next = node.deadline, next <= loop.now { step(.tick) }
             checkPools(now)
             if now - healthCheckedAt >= Health.period { checkHealth() }
+            images.trimCache()
             if trimmer.isDue(now) {
-                trimmer.check(stateBytes: withNode { $0.state.residentByteCount })
+                let stateBytes = withNode { $0.state.residentByteCount }
+                trimmer.check(stateBytes: stateBytes + images.cacheBytes)
             }
         }
         links.onDeadline(now)

@@ -121,7 +121,7 @@ package enum Trace {
         case .claim: "claim the directory"
         case .hash(let id, let offset, let count): "hash \(count) bytes of \(id) at \(offset)"
         case .probe(let id, _): "probe \(id)"
-        case .readPart(let id, let part, _, _):
+        case .readPart(let id, let part, _, _, _):
             "read \(part.count) bytes of \(id) at \(part.lowerBound)"
         case .testWrite(let count): "test a write of \(count) bytes"
         case .digest(let bytes): "hash \(bytes.count) received bytes"

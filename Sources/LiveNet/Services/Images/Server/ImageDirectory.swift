@@ -92,7 +92,7 @@ final class ImageDirectory {
             return write(bytes, to: id, at: Int(offset), under: lease, isRepair: isRepair)
         case .read(let id, let offset, let count):
             return read(image: id, offset, count).map { .bytes($0, hash: sha256($0)) } ?? .failed
-        case .readPart(let id, let part, let piece, let start):
+        case .readPart(let id, let part, let piece, let start, _):
             return verifier.read(
                 Int(part.lowerBound - start)..<Int(part.upperBound - start), of: piece
             ) {

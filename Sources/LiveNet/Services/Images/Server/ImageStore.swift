@@ -5,10 +5,10 @@ import Protocols
 /// Performs the steps on an `ImageDirectory` in order, on a dedicated thread.
 ///
 /// The steps that are queued together share their syncs. The log has a separate thread and separate
-/// files.
+/// files. Reads that the `PieceCache` answers stay on the loop's thread.
 final class ImageStore: @unchecked Sendable {
-    // `steps`, `results`, `failure` and `isStopping` are guarded by the monitor; the thread owns
-    // the rest.
+    // `steps`, `results`, `failure` and `isStopping` are guarded by the monitor, and the loop's
+    // thread owns the cache and its results. The store's thread owns the rest.
 
     private let monitor = Monitor()
     private var thread = pthread_t()
@@ -31,6 +31,13 @@ final class ImageStore: @unchecked Sendable {
     private let hasher: PieceHasher
     /// The results that follow a write which is not synced yet. Those of writes name their image.
     private var held: [(number: UInt64, result: ImageFileResult, written: String?)] = []
+    private var cache = PieceCache()
+    /// They wait for the next iteration like the others, so that downloads cannot prolong this one.
+    private var cachedResults: [(UInt64, ImageFileResult)] = []
+    private var cachedResultBytes = 0
+    /// How many bytes the cache may take at the moment.
+    var cacheLimit: () -> Int = { 0 }
+    var cacheBytes: Int { cache.byteCount }
     /// The images are on the same file system as the data directory.
     let sharesDataDisk: Bool
 
@@ -53,7 +60,12 @@ final class ImageStore: @unchecked Sendable {
                 return (exchange(&results, with: []), self.failure.take())
             }
             if let failure { onFailure(errnoMessage(failure)) }
-            for (number, result) in done { onResult(number, result) }
+            for (number, result) in done { cache.didPerform(number, result, at: loop.now) }
+            trimCache()
+            cachedResultBytes = 0
+            for (number, result) in done + exchange(&cachedResults, with: []) {
+                onResult(number, result)
+            }
         }
         thread = startThread("images") { self.run() }
     }
@@ -69,11 +81,22 @@ final class ImageStore: @unchecked Sendable {
             && !(rename(path + "/.", dataPath + "/.") != 0 && errno == EXDEV)
     }
 
-    /// Queues a step for the thread.
+    /// Queues a step for the thread, unless the cache has its result.
     func perform(_ number: UInt64, _ step: ImageFileStep) {
         if case .digest(let bytes) = step { return hasher.hash(number, bytes) }
+        if cachedResultBytes < Self.maximumResultBytes, let result = cache.result(of: step) {
+            if case .bytes(let bytes, _) = result { cachedResultBytes += bytes.count }
+            cachedResults.append((number, result))
+            return waker.wake()
+        }
+        cache.willPerform(number, step)
         monitor.locked { steps.append((number, step)) }
         monitor.signal()
+    }
+
+    /// Frees the cached pieces that have expired, or whose memory the clients need.
+    func trimCache() {
+        if cache.byteCount > 0 { cache.trim(to: cacheLimit(), at: loop.now) }
     }
 
     /// Returns the last measurement of the file system. The thread takes the next one, because that may hang.

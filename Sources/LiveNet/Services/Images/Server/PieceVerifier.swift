@@ -53,7 +53,7 @@ final class PieceVerifier {
         return failure
     }
 
-    private static func cut(_ part: Range<Int>, from bytes: [UInt8], at start: Int) -> [UInt8] {
+    static func cut(_ part: Range<Int>, from bytes: [UInt8], at start: Int) -> [UInt8] {
         part.count == bytes.count
             ? bytes : Array(bytes[part.lowerBound - start..<part.upperBound - start])
     }

@@ -21,7 +21,7 @@ extension ImageFileStep {
         switch self {
         case .read(let id, let offset, let count), .hash(let id, let offset, let count):
             (id, offset..<offset + count)
-        case .readPart(let id, _, let piece, let start): (id, start..<start + piece.length)
+        case .readPart(let id, _, let piece, let start, _): (id, start..<start + piece.length)
         case .write, .assignName, .remove, .list, .probe, .digest, .testWrite, .inspect, .claim: nil
         }
     }

@@ -104,7 +104,7 @@ package struct ImageFiles: Sendable {
                 }
             }
             return .bytes([], hash: imageHash(of: bytes))
-        case .readPart(let id, let part, let piece, let start):
+        case .readPart(let id, let part, let piece, let start, _):
             let whole = perform(.read(id: id, offset: start, count: piece.length))
             guard case .bytes(let bytes, let hash) = whole else { return .failed }
             return .bytes(

@@ -1,17 +1,22 @@
 // Serves clients' reads, from the local file or from other members.
 // Changes `readers`, `overdueRead` and the reads in `fileOperations`. Writes no file.
 extension ImageAgent {
+    /// One download of a longer image would displace many others from the driver's cache.
+    private static let maxCachedLength: UInt64 = 8 << 20
+
     /// Reads up to the end of a piece.
     mutating func read(_ reader: Reader, _ node: inout AgentContext) {
-        guard let (start, piece) = node.state.images[reader.id]?.piece(at: reader.offset) else {
-            return reply(.notFound, to: reader.connection, &node)
-        }
+        guard let image = node.state.images[reader.id],
+            let (start, piece) = image.piece(at: reader.offset)
+        else { return reply(.notFound, to: reader.connection, &node) }
         guard overdueRead == nil, has(reader.id, through: start + piece.length, node) else {
             return readFromPeers(for: reader, &node)
         }
         let end = reader.offset + min(reader.count, start + piece.length - reader.offset)
         performFileStep(
-            .readPart(id: reader.id, reader.offset..<end, of: piece, start: start),
+            .readPart(
+                id: reader.id, reader.offset..<end, of: piece, start: start,
+                mayCache: image.offset <= Self.maxCachedLength),
             for: .client(reader, start: start), &node)
     }
 

@@ -30,7 +30,11 @@ public enum ImageFileStep: Writable {
     case probe(id: String, length: UInt64)
     /// Read a part of the piece that begins at `start`. The result has the piece's hash only if that
     /// part is intact; the rest may not have been read.
-    indirect case readPart(id: String, Range<UInt64>, of: ImagePiece, start: UInt64)
+    ///
+    /// With `mayCache`, the driver may keep the verified bytes until `remove`, and answer from them. So
+    /// the result says nothing about the file.
+    indirect case readPart(
+        id: String, Range<UInt64>, of: ImagePiece, start: UInt64, mayCache: Bool = false)
     /// Compute the hash of these bytes. This does not wait for the operations on files.
     case digest([UInt8])
     /// Check that a new file of this many bytes can be made durable. No file remains.
@@ -52,7 +56,7 @@ public enum ImageFileStep: Writable {
         case .list: writer.write(byte: 4)
         case .hash(let id, let offset, let count): writer.write(kind: 5, id, offset, count)
         case .probe(let id, let length): writer.write(kind: 6, id, length)
-        case .readPart(let id, let part, let piece, let start):
+        case .readPart(let id, let part, let piece, let start, _):
             writer.write(kind: 7, id, part.lowerBound, part.upperBound)
             writer.write(fields: piece, start)
         case .digest(let bytes): writer.write(kind: 8, bytes)
