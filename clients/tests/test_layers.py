@@ -9,7 +9,7 @@ from cluster import ROOT
 #: From the bottom up.
 PYTHON = {
     "basics": "arguments errors json routes threads loop handoff signals headroom pace cleanups",
-    "wire": "addresses celery_urls credentials requests responses connection http nodes",
+    "wire": "addresses celery_urls credentials requests responses connection http leader nodes",
     "transport": "slots probes retries transport bulks lanes direct cluster",
     "calls": "attempts grants calls many leases guard websocket",
     "services": "values loads locks images downloads queues jobs outcomes deliveries"

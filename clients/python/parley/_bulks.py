@@ -59,6 +59,10 @@ class _Bulk(Request):
     def calls(self) -> Sequence[Request]:
         return self.requests
 
+    @property
+    def suits_leader(self) -> bool:
+        return all(request.suits_leader for request in self.requests)
+
     def content(self) -> bytes:
         # A call may have been canceled while the bulk waited for a token or a connection.
         requests = self.requests
@@ -88,7 +92,7 @@ async def attempt_together(
     timeout: float = 0,
     retry: RetryState | None = None,
 ) -> list[Outcome]:
-    """Makes one attempt at the current node. A lone request is sent as it is.
+    """Makes one attempt. A lone request is sent as it is.
 
     The calls that get an answer have ended. The others must be continued, or passed to `Slots.end`.
     `retry` is needed if an earlier attempt of any of them may be in doubt.
@@ -109,20 +113,22 @@ async def _attempt(
     unsent: list[Outcome] = [None] * len(requests)
     if not await transport.acquire_permit(deadline - last_moment(timeout)):
         return unsent
-    node, bulk = transport.node, _Bulk(requests) if len(requests) > 1 else None
+    bulk = _Bulk(requests) if len(requests) > 1 else None
+    request = bulk or requests[0]
+    node = transport.nodes.choose(request, timeout, bool(retry and retry.has_failed))
     try:
         if bulk and not transport.accepts_bulks:
             return unsent
         seconds = attempt_seconds(timeout, deadline)
         interval = probe_interval(timeout)
-        answer = await transport.send_to(node, bulk or requests[0], seconds, interval, retry)
+        answer = await transport.send_to(node, request, seconds, interval, retry)
         if bulk and answer.status == 200:
             return _outcomes(transport, node, bulk, answer)
         return unsent if bulk and _is_refusal(node, answer.status) else [answer] * len(requests)
     except AttemptError as error:
         if bulk and (isinstance(error, NoRoom) or _is_refusal(node, error.status)):
             return unsent
-        return [transport.on_failure(node, error)] * len(requests)
+        return [transport.on_failure(node, error, request)] * len(requests)
     except ParleyError:
         # The token file is unreadable. Each call gets its own error when it tries again.
         return unsent
@@ -169,7 +175,7 @@ def _outcomes(transport: Transport, node: Node, bulk: _Bulk, answer: Answer) -> 
                 try:
                     outcomes[index] = raise_if_retryable(own, request)
                 except AttemptError as error:
-                    outcomes[index] = transport.on_failure(node, error)
+                    outcomes[index] = transport.on_failure(node, error, bulk)
     except (KeyError, TypeError, ValueError):
         raise AttemptError("the response to a bulk is invalid", in_doubt=True) from None
     return outcomes

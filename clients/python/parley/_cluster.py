@@ -89,14 +89,16 @@ class Cluster(Transport):
 
         Call it on the result of `Core.cluster`, which has just checked for a fork.
         """
-        if not self._is_lone(request) or not (exchange := _direct.begin(self, request)):
+        timeout = (retry or self).timeout
+        if not self._is_lone(request) or not (exchange := _direct.begin(self, request, timeout)):
             return cast(Answer, self.ask(functools.partial(self._submit, retry=retry), request))
         # Without a lock: at worst, two calls miss the chance to share a request.
-        self._busy_until = deadline = _direct.deadline((retry or self).timeout, exchange)
+        self._busy_until = deadline = _direct.deadline(timeout, exchange)
         answer = _direct.final_answer(exchange, deadline)
         self._busy_until = 0.0
         if answer:
             self.slots.end(request)
+            self.take_hint(exchange.node, answer)
         return answer or self.ask(functools.partial(_direct.take_over, self, retry), exchange)
 
     def _is_lone(self, request: Request) -> bool:

@@ -17,14 +17,14 @@ from ._transport import Outcome, Transport
 _WAIT_SECONDS = 0.05
 
 
-def begin(transport: Transport, request: Request) -> Exchange | None:
+def begin(transport: Transport, request: Request, timeout: float) -> Exchange | None:
     """Writes the request, unless it needs the background loop from the start."""
     if request.waits_until or not may_block():
         return None
     if (token := transport.known_token) is None:
         return None
     transport.slots.prepare((request,))
-    return transport.nodes.current.begin(request, token)
+    return transport.nodes.choose(request, timeout).begin(request, token)
 
 
 def deadline(timeout: float, exchange: Exchange) -> float:
@@ -67,5 +67,5 @@ async def _continue(transport: Transport, exchange: Exchange, retry: RetryState)
         seconds, interval = retry.attempt_seconds, retry.probe_interval
         outcome = await transport.send_to(node, request, seconds, interval, begun=exchange)
     except AttemptError as error:
-        outcome = transport.on_failure(node, error)
+        outcome = transport.on_failure(node, error, request)
     return await transport.resume(request, retry, outcome)

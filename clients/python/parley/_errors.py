@@ -143,3 +143,5 @@ class AttemptError(Exception):
         self.ends_wait = ends_wait
         #: The cluster has refused the call itself, so none of its attempts is ever applied.
         self.ends_doubt = ends_doubt
+        #: The attempt went to the leader instead of the current node.
+        self.is_at_leader = False

@@ -12,6 +12,8 @@ from ._addresses import Address
 from ._credentials import is_clock_error
 from ._errors import AttemptError, ParleyError
 from ._http import IdleConnections, Node
+from ._leader import LEADER_SECONDS, Leader
+from ._requests import Request
 from ._threads import unpatched
 
 #: The minimum number of seconds between two lookups of one name.
@@ -26,6 +28,7 @@ class Nodes:
         self.all = [Node(address, tls, self.idle) for address in addresses]
         random.SystemRandom().shuffle(self.all)
         self.current = self.all[0]
+        self.leader = Leader()
         self._tls = tls
         self._skewed: set[Node] = set()
         self._lookups: dict[Address, asyncio.Task[None]] = {}
@@ -36,9 +39,21 @@ class Nodes:
         if not node.ip:
             await asyncio.shield(self._lookup(node.address))
 
+    def choose(self, request: Request, timeout: float, is_retry: bool = False) -> Node:
+        """Chooses the node for the next attempt. Any thread may call this."""
+        current, leader = self.current, self.leader.node
+        request.is_at_leader = False
+        # A failure at the leader must leave time for the usual attempts.
+        if not leader or leader is current or is_retry or timeout < 4 * LEADER_SECONDS:
+            return current
+        is_refused = request.operation_count > 1 and time.monotonic() < leader.refuses_bulks_until
+        request.is_at_leader = request.suits_leader and not is_refused
+        return leader if request.is_at_leader else current
+
     def fail_over(self, node: Node, to: Node | None = None) -> None:
         """Switches `to` a node or to the next one, unless another request has already done so."""
         self.idle.close(node)
+        self.leader.drop(node)
         if self.current is node:
             index = self.all.index(node) if node in self.all else -1
             self.current = to if to and to in self.all else self.all[(index + 1) % len(self.all)]
@@ -83,6 +98,7 @@ class Nodes:
             node.ip = node.ip or ips[0]
             if node.ip not in ips:
                 self.all.remove(node)
+                self.leader.drop(node)
         new = [ip for ip in ips if all(node.ip != ip for node in known)]
         self.all += [Node(address, self._tls, self.idle, ip) for ip in new]
         if self.current not in self.all:

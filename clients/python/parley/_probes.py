@@ -1,4 +1,4 @@
-"""Tells a hung node from a slow request, by asking for the node's health.
+"""Asks for the health of nodes, to tell a hung node from a slow request and to find the leader.
 
 A request that may be repeated soon leaves a node that is silent while another one responds. That
 comparison keeps it from leaving because of a slow network or a busy client. Any request leaves
@@ -6,12 +6,14 @@ after two failed probes, which takes longer, but also works with a single addres
 """
 
 import asyncio
+import contextlib
 import time
 from collections.abc import Callable, Coroutine
 from typing import Any
 
-from ._errors import AttemptError
+from ._errors import AttemptError, ParleyError
 from ._http import Node
+from ._leader import LEADER_SECONDS
 from ._nodes import Nodes
 from ._requests import Request
 
@@ -91,6 +93,23 @@ async def _responds(nodes: Nodes, node: Node) -> bool:
             return await is_healthy(node, "/health", _HUNG_AFTER)
     except OSError:
         return False
+
+
+async def find_leader(nodes: Nodes, name: str, follower: Node) -> None:
+    """The first node that has this name becomes the leader."""
+
+    async def ask(node: Node) -> None:
+        with contextlib.suppress(AttemptError, ParleyError, OSError):
+            async with asyncio.timeout(LEADER_SECONDS):
+                await nodes.ensure_resolved(node)
+                answer = await node.exchange(Request("GET", "/health"), "", asyncio.timeout(None))
+            if answer.json().get("node") == name and node in nodes.all:
+                nodes.leader.node = nodes.leader.node or node
+
+    try:
+        await asyncio.gather(*[ask(node) for node in nodes.all if node is not follower])
+    finally:
+        nodes.leader.is_searching = False
 
 
 async def _next_round(interval: float) -> None:

@@ -44,6 +44,8 @@ NO_POSITION = "/0"
 MAX_SHARED_BYTES = 64 << 10
 #: The routes whose successful responses need not be JSON, apart from those of images.
 _ANY_TYPE = ("/metrics", "/openapi.yaml", "/backup", "/clients/")
+#: The routes whose changes may take long at a healthy node.
+_SLOW_CHANGES = ("/images", "/members")
 _PLAIN = re.compile(r"[A-Za-z0-9_.~:-]*")
 
 
@@ -102,6 +104,14 @@ class Request:
     exchanges: deque[Any] | None = None
     #: The media type to ask for, unless it is part of a bulk.
     accept: str = ""
+    #: Its latest attempt went to the leader instead of the current node.
+    is_at_leader: bool = False
+
+    @property
+    def suits_leader(self) -> bool:
+        """True for a quick change that can be repeated at another node without any loss."""
+        has_key = self.retry == "key" or "Idempotency-Key" in self.headers
+        return has_key and not self.waits_until and not self.path.startswith(_SLOW_CHANGES)
 
     @property
     def wait(self) -> float:

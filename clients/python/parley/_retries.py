@@ -60,6 +60,10 @@ class RetryState:
         return attempt_seconds(self.timeout, self.deadline)
 
     @property
+    def has_failed(self) -> bool:
+        return bool(self._failures)
+
+    @property
     def causes(self) -> str:
         """Why the latest attempt at each node has failed. Empty if none has."""
         return "; ".join(f"{node.label}: {failure}" for node, failure in self._failures.items())
@@ -74,10 +78,10 @@ class RetryState:
         self._failures[node] = failure
         if failure.in_doubt and is_mutation:
             self.in_doubt_since = self.in_doubt_since or time.monotonic()
-        self._count += 1
+        self._count += not failure.is_at_leader
         rounds, rest = divmod(self._count, len(self._nodes.all))
         # Fail over immediately, and back off only after every node has been tried.
-        if not rest or failure.status == 429:
+        if not (rest or failure.is_at_leader) or failure.status == 429:
             backoff = min(2.0, 0.1 * 2 ** min(rounds, 5)) * random.uniform(0.5, 1)
             self._pause = max(backoff, failure.retry_after)
 

@@ -16,9 +16,10 @@ from ._errors import AttemptError, ParleyError, interrupted_error
 from ._handoff import Reply
 from ._headroom import JOB_HEADER, NoRoom
 from ._http import Exchange, Node, attempt_error
+from ._leader import HINT_HEADER, LEADER_SECONDS
 from ._loop import Tick, background_loop
 from ._nodes import Nodes
-from ._probes import comparison_interval, until_replaced, until_unhealthy
+from ._probes import comparison_interval, find_leader, until_replaced, until_unhealthy
 from ._requests import Answer, Request
 from ._retries import RetryState, raise_if_retryable
 from ._slots import Slots
@@ -165,6 +166,16 @@ class Transport:
     def node(self) -> Node:
         return self.nodes.current
 
+    def take_hint(self, node: Node, answer: Answer) -> None:
+        """Looks for the leader if the node has named it often enough. Any thread may call this."""
+        name = answer.headers.get(HINT_HEADER)
+        if name and len(self.nodes.all) > 1 and self.nodes.leader.on_hint(node, name):
+            self.loop.call_soon_threadsafe(self._search_for_leader, name, node)
+
+    def _search_for_leader(self, name: str, follower: Node) -> None:
+        self.nodes.leader.is_searching = True
+        self.spawn(find_leader(self.nodes, name, follower))
+
     @property
     def accepts_bulks(self) -> bool:
         return self._is_batching and self.nodes.current.refuses_bulks_until <= time.monotonic()
@@ -282,7 +293,8 @@ class Transport:
     async def _send_with_failover(self, request: Request, retry: RetryState) -> Answer | None:
         while True:
             await retry.wait_for_attempt()
-            node, started_at, wait = self.node, time.monotonic(), request.wait
+            node = self.nodes.choose(request, retry.timeout, retry.has_failed)
+            started_at, wait = time.monotonic(), request.wait
             seconds = wait + retry.attempt_seconds
             alive_until = 0.0
             try:
@@ -292,9 +304,9 @@ class Transport:
                     retry.in_doubt_since = None
                 if isinstance(failure, NoRoom):
                     raise
+                self.on_failure(node, failure, request)
                 retry.record(node, failure, request.is_mutation)
                 alive_until = time.monotonic() if failure.ends_wait else 0.0
-                self.on_failure(node, failure)
                 if failure.in_doubt:
                     return None
                 continue
@@ -306,9 +318,15 @@ class Transport:
             retry.check_refusal(request, answer)
             return answer
 
-    def on_failure(self, node: Node, error: AttemptError) -> Failure:
+    def on_failure(self, node: Node, error: AttemptError, request: Request) -> Failure:
         """Fails over, unless the node has only asked the client to slow down."""
-        if error.status != 429 and not isinstance(error, NoRoom):
+        if isinstance(error, NoRoom):
+            return Failure(node, error)
+        if request.is_at_leader:
+            # Even after a 429, because each node has rate limits of its own.
+            error.is_at_leader = True
+            self.nodes.leader.drop(node)
+        elif error.status != 429:
             self.nodes.fail_over(node)
         return Failure(node, error)
 
@@ -325,6 +343,8 @@ class Transport:
 
         `retry` is needed if an earlier attempt may be in doubt.
         """
+        if request.is_at_leader:
+            seconds = min(seconds, LEADER_SECONDS)
         deadline = time.monotonic() + seconds
         if not node.ip:
             # An unresponsive name server must not use up the time for the other nodes.
@@ -343,6 +363,7 @@ class Transport:
                 node, request, token, deadline, probe_interval, begun
             )
             self.has_answered |= bool(node.last_response_at)
+            self.take_hint(node, answer)
             if answer.status == 428 and self._take_position(request, key, answer, retry):
                 if time.monotonic() >= deadline:
                     raise AttemptError("timed out")
@@ -404,6 +425,8 @@ class Transport:
     ) -> Answer:
         """Waits until the deadline, or until the node fails its health probes."""
         limit = asyncio.timeout_at(deadline)
+        if request.is_at_leader:
+            return await node.exchange(request, token, limit, begun)
         tasks: list[asyncio.Task[None]] = []
 
         async def expire_after(check: Callable[..., Awaitable[None]], *arguments: object) -> None:

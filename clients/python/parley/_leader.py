@@ -1,0 +1,49 @@
+"""Remembers which of a client's nodes leads the cluster, so that changes need not be forwarded.
+
+A follower names the leader in its response to a change. That is a name and not an address, so the
+client asks its own nodes for their names. It never contacts an address that it was not given.
+"""
+
+import math
+import time
+
+from ._http import Node
+
+HINT_HEADER = "parley-leader"
+#: For a whole attempt. It is about one election, so a leader that hangs costs no further time.
+LEADER_SECONDS = 0.5
+#: A short script would not gain from a search.
+_HINTS_BEFORE_SEARCH = 16
+#: Seconds before the same name is searched for again. The client may lack the leader's address.
+_SEARCH_PAUSE = 30.0
+
+
+class Leader:
+    """Any thread may use this. At worst, a race costs a hint or a second search."""
+
+    def __init__(self) -> None:
+        self.node: Node | None = None
+        self.is_searching = False
+        self._hints = 0
+        self._name = ""
+        self._paused_until = -math.inf
+
+    def on_hint(self, sender: Node, name: str) -> bool:
+        """Returns True if a search for that name must begin."""
+        if self.node:
+            # The leader itself sends no hints.
+            self.drop(sender)
+            return False
+        self._hints += 1
+        if self._hints < _HINTS_BEFORE_SEARCH:
+            return False
+        self._hints, now = 0, time.monotonic()
+        if self.is_searching or (name == self._name and now < self._paused_until):
+            return False
+        self._name, self._paused_until = name, now + _SEARCH_PAUSE
+        return True
+
+    def drop(self, node: Node) -> None:
+        """Does nothing unless that node is taken for the leader."""
+        if self.node is node:
+            self.node, self._paused_until = None, time.monotonic() + _SEARCH_PAUSE
