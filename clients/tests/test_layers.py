@@ -10,12 +10,12 @@ from cluster import ROOT
 PYTHON = {
     "basics": "arguments errors json routes threads loop handoff signals headroom pace cleanups",
     "wire": "addresses celery_urls credentials requests responses connection http leader nodes",
-    "transport": "slots probes retries transport bulks lanes direct cluster",
+    "transport": "slots probes retries transport bulks lanes direct direct_io direct_lanes cluster",
     "calls": "attempts grants calls many leases guard websocket",
     "services": "values loads locks images downloads queues jobs outcomes deliveries"
     " tracing exchanges order workers messages subscriptions rooms chat_calls badges live_inbox",
     "interface": "client watches schedules sources blocking blocking_chat blocking_values async"
-    " async_chat async_handlers async_values init main",
+    " async_chat async_handlers async_worker async_values init main",
     "adapters": "adapters django_aliases django_values django windows limits",
 }
 CELERY = {

@@ -11,8 +11,9 @@ from typing import Any, Self, cast
 from . import _calls, _chat_calls, _downloads, _images, _jobs, _queues, _rooms
 from ._arguments import Duration, JSONDefault, resolved, seconds
 from ._async_chat import AsyncChat, AsyncRoom
-from ._async_handlers import AsyncWorker, HandlerLoop
+from ._async_handlers import HandlerLoop
 from ._async_values import AsyncCache, AsyncRegisters
+from ._async_worker import AsyncWorker
 from ._client import (
     BaseClient,
     BaseJob,
@@ -162,16 +163,16 @@ class AsyncParley(BaseClient):
     ) -> Any:
         """Calls any route of /openapi.yaml. Returns the decoded JSON, or bytes for other types."""
         body, parameters = self._core.body(body), traced_parameters(operation_id, parameters)
-        with Grants(cluster := self._cluster) as grants:
-            return await cluster.run_async(
-                _calls.call, cluster, operation_id, name, body, parameters, grants
+        with Grants(self._cluster) as grants:
+            return await _calls.call(
+                self._core.async_sender, operation_id, name, body, parameters, grants
             )
 
     async def batch(self, operations: Iterable[Operation]) -> list[Any]:
         """Applies all operations or none, and returns their results."""
-        with Grants(cluster := self._cluster) as grants:
-            return await cluster.run_async(
-                _calls.batch, cluster, traced_operations(operations), grants
+        with Grants(self._cluster) as grants:
+            return await _calls.batch(
+                self._core.async_sender, traced_operations(operations), grants
             )
 
     @contextlib.asynccontextmanager
@@ -271,19 +272,17 @@ class AsyncParley(BaseClient):
 
         Without `keep`, a job that is done stays for up to a minute, and only if it has a result.
         """
-        return await self._cluster.run_async(_jobs.look_up, self._cluster, queue, id, wait)
+        return await _jobs.look_up(self._core.async_sender, queue, id, wait)
 
     async def job_by_key(self, queue: str, key: str) -> JobInfo | None:
         """Returns the unfinished job with this key, or its successor if it has one, or None."""
-        return await self._cluster.run_async(_jobs.look_up_by_key, self._cluster, queue, key)
+        return await _jobs.look_up_by_key(self._core.async_sender, queue, key)
 
     async def jobs(self, queue: str, state: JobState = "ready") -> AsyncIterator[JobInfo]:
         """Iterates over the jobs in one state, oldest first. It fetches them in pages."""
         after = None
         while True:
-            jobs, after = await self._cluster.run_async(
-                _jobs.page, self._cluster, queue, state, after
-            )
+            jobs, after = await _jobs.page(self._core.async_sender, queue, state, after)
             for job in jobs:
                 yield job
             if after is None:
@@ -291,11 +290,11 @@ class AsyncParley(BaseClient):
 
     async def cancel(self, queue: str, id: str) -> JobState | None:
         """Removes a job. Returns the state that it had, or None if it is unknown."""
-        return await self._cluster.run_async(_jobs.cancel, self._cluster, queue, id)
+        return await _jobs.cancel(self._core.async_sender, queue, id)
 
     async def cancel_by_key(self, queue: str, key: str) -> JobState | None:
         """Removes the unfinished job with this key, and its successor. Returns like `cancel`."""
-        return await self._cluster.run_async(_jobs.cancel_by_key, self._cluster, queue, key)
+        return await _jobs.cancel_by_key(self._core.async_sender, queue, key)
 
     async def retry(self, queue: str, id: str) -> None:
         """Retries a dead letter with all its attempts. Raises `Conflict` if it is not dead."""

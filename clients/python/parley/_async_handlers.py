@@ -2,84 +2,21 @@
 
 import asyncio
 import inspect
-import itertools
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from types import CoroutineType
 from typing import Generic, TypeVar
 
-from ._arguments import Duration, check_has_run, warn_once
+from ._arguments import check_has_run, warn_once
+from ._async_worker import AsyncWorker
 from ._client import Core
-from ._cluster import Cluster
 from ._deliveries import Delivery
 from ._guard import LeaseGuard
-from ._handoff import bridge_to
 from ._headroom import current_job
 from ._outcomes import error_fields
 from ._tracing import handler_span
-from ._workers import Finished, Worker
+from ._workers import Finished
 
 T = TypeVar("T")
-
-
-class AsyncWorker(Worker):
-    """Jobs travel between the two loops as lists, and so cost one hand-over per exchange."""
-
-    def __init__(
-        self,
-        cluster: Cluster,
-        queue: str,
-        concurrency: int,
-        lease: Duration,
-        grace: Duration,
-        hang_timeout: Duration | None,
-    ) -> None:
-        super().__init__(cluster, queue, concurrency, lease, grace, hang_timeout)
-        self._bridge = bridge_to(cluster.loop)
-        #: Used on the caller's loop only.
-        self._waiting: list[asyncio.Future[Delivery | None]] = []
-        #: The caller's loop appends, and the background loop removes.
-        self._finished: list[Finished | None] = []
-        self._is_collection_due = False
-
-    # Called on the caller's loop
-
-    def next_job(self, finished: Finished | None) -> asyncio.Future[Delivery | None]:
-        """None when the worker stops."""
-        self._waiting.append(future := self._bridge.loop.create_future())
-        self._finished.append(finished)
-        if not self._is_collection_due:
-            self._is_collection_due = True
-            self._bridge.calls.post(self._collect)
-        return future
-
-    def _wake(self, deliveries: Iterable[Delivery | None]) -> None:
-        count = 0
-        for future, delivery in zip(self._waiting, deliveries, strict=False):
-            count += 1
-            try:
-                future.set_result(delivery)
-            except asyncio.InvalidStateError:
-                # Its task was canceled, which stops the worker.
-                continue
-        del self._waiting[:count]
-
-    # Called on the background loop
-
-    def _collect(self) -> None:
-        self._is_collection_due = False
-        if handlers := self._finished.copy():
-            del self._finished[: len(handlers)]
-            try:
-                self._on_free(handlers)
-            except Exception as error:
-                self.crash(error)
-            self._dispatch()
-
-    def _start(self, deliveries: list[Delivery]) -> None:
-        self._bridge.results.post(self._wake, deliveries)
-
-    def _dismiss(self) -> None:
-        self._bridge.results.post(self._wake, itertools.repeat(None))
 
 
 class HandlerLoop(Generic[T]):

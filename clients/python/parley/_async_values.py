@@ -33,15 +33,13 @@ class AsyncCache:
 
     async def get_many(self, keys: Iterable[str]) -> dict[str, Any]:
         """Returns the values that exist. Up to 1,000 keys and 2 MiB are read at one instant."""
-        cluster = self._core.cluster
-        return await cluster.run_async(_values.get_many, cluster, _values.key_list(keys))
+        return await _values.get_many(self._core.async_sender, _values.key_list(keys))
 
     async def keys(self, prefix: str = "") -> AsyncIterator[str]:
         """Iterates over the keys that begin with `prefix`, in order. It fetches them in pages."""
         after = None
         while True:
-            cluster = self._core.cluster
-            keys, after = await cluster.run_async(_values.page_of_keys, cluster, prefix, after)
+            keys, after = await _values.page_of_keys(self._core.async_sender, prefix, after)
             for key in keys:
                 yield key
             if after is None:
@@ -126,13 +124,13 @@ class AsyncCache:
                         return cast(T, values[0])
                     continue
                 # Another load may have ended since the first read.
-                found = await cluster.run_async(_values.read_for_load, cluster, key)
+                found = await _values.read_for_load(self._core.async_sender, key)
                 if isinstance(found, Entry):
                     return cast(T, found.data)
                 turn.begin_loading()
                 value = self._core.body(await resolved(loader()))
                 turn.begin_storing()
-                filled = cluster.run_async(_values.fill, cluster, found, value, ttl, evictable)
+                filled = _values.fill(self._core.async_sender, found, value, ttl, evictable)
                 return cast(T, turn.share(*await filled))
         return cast(T, entry.data)
 
@@ -153,15 +151,13 @@ class AsyncRegisters:
 
     async def get(self, key: str) -> Register | None:
         """Returns the string with its version, or None if the key is absent."""
-        cluster = self._core.cluster
-        return await cluster.run_async(_values.register, cluster, key)
+        return await _values.register(self._core.async_sender, key)
 
     async def items(self, prefix: str = "") -> AsyncIterator[tuple[str, Register]]:
         """Iterates over the registers whose keys begin with `prefix`, in order and in pages."""
         after = None
         while True:
-            cluster = self._core.cluster
-            page, after = await cluster.run_async(_values.page_of_registers, cluster, prefix, after)
+            page, after = await _values.page_of_registers(self._core.async_sender, prefix, after)
             for item in page.items():
                 yield item
             if after is None:
@@ -169,13 +165,11 @@ class AsyncRegisters:
 
     async def set(self, key: str, text: str, *, version: int | None = None) -> int:
         """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
-        cluster = self._core.cluster
-        return await cluster.run_async(_values.set_register, cluster, key, text, version)
+        return await _values.set_register(self._core.async_sender, key, text, version)
 
     async def delete(self, key: str, *, version: int | None = None) -> bool:
         """Returns whether there was a register. Raises `Conflict` if `version` does not match."""
-        cluster = self._core.cluster
-        return await cluster.run_async(_values.delete_register, cluster, key, version)
+        return await _values.delete_register(self._core.async_sender, key, version)
 
     def watch(self, key: str) -> AsyncWatch[Register | None]:
         """Yields the register or None at once, and the latest after each change."""

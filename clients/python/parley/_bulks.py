@@ -5,9 +5,10 @@ from collections import deque
 from collections.abc import Sequence
 from typing import Any, Protocol, TypeVar
 
+from . import _direct
 from ._errors import AttemptError, ParleyError
 from ._headroom import NoRoom
-from ._http import Node
+from ._http import Exchange, Node
 from ._json import encode
 from ._requests import JSON, NO_POSITION, PROBLEM, Answer, Request
 from ._retries import RetryState, attempt_seconds, last_moment, probe_interval, raise_if_retryable
@@ -85,19 +86,57 @@ def _operation(request: Request) -> bytes:
     return text.encode() + b"}"
 
 
+def _together(requests: Sequence[Request]) -> Request:
+    return _Bulk(requests) if len(requests) > 1 else requests[0]
+
+
+def begin_together(transport: Transport, requests: Sequence[Request]) -> Exchange | None:
+    """Writes the requests on a caller's loop, if a connection is idle."""
+    return _direct.begin(transport, _together(requests), transport.timeout)
+
+
+def final_answers(transport: Transport, begun: Exchange) -> list[Answer] | None:
+    """One for each request. After None, `attempt_together` must continue the exchange."""
+    if not (answer := _direct.if_final(begun.answer, request := begun.request)):
+        return None
+    answers = [answer]
+    if isinstance(request, _Bulk):
+        try:
+            outcomes = _outcomes(begun.node, request, answer) if answer.status == 200 else []
+        except AttemptError:
+            return None
+        answers = [each for each in outcomes if type(each) is Answer]
+        if len(answers) < request.operation_count:
+            return None
+    transport.take_hint(begun.node, answer)
+    return answers
+
+
 async def attempt_together(
     transport: Transport,
     requests: Sequence[Request],
     deadline: float,
     timeout: float = 0,
     retry: RetryState | None = None,
+    begun: Exchange | None = None,
 ) -> list[Outcome]:
-    """Makes one attempt. A lone request is sent as it is.
+    """Makes one attempt, or continues the one that is `begun`. A lone request is sent as it is.
 
     The calls that get an answer have ended. The others must be continued, or passed to `Slots.end`.
     `retry` is needed if an earlier attempt of any of them may be in doubt.
     """
-    outcomes = await _attempt(transport, requests, deadline, timeout or transport.timeout, retry)
+    timeout = timeout or transport.timeout
+    if begun:
+        outcomes = await _attempt(transport, begun.node, begun.request, deadline, timeout, begun)
+    elif await transport.acquire_permit(deadline - last_moment(timeout)):
+        try:
+            request = _together(requests)
+            node = transport.nodes.choose(request, timeout, bool(retry and retry.has_failed))
+            outcomes = await _attempt(transport, node, request, deadline, timeout, None, retry)
+        finally:
+            transport.release_permit()
+    else:
+        outcomes = [None] * len(requests)
     pairs = zip(requests, outcomes, strict=True)
     transport.slots.end(*[request for request, outcome in pairs if type(outcome) is Answer])
     return outcomes
@@ -105,35 +144,34 @@ async def attempt_together(
 
 async def _attempt(
     transport: Transport,
-    requests: Sequence[Request],
+    node: Node,
+    request: Request,
     deadline: float,
     timeout: float,
-    retry: RetryState | None,
+    begun: Exchange | None,
+    retry: RetryState | None = None,
 ) -> list[Outcome]:
-    unsent: list[Outcome] = [None] * len(requests)
-    if not await transport.acquire_permit(deadline - last_moment(timeout)):
+    count, bulk = request.operation_count, request if isinstance(request, _Bulk) else None
+    unsent: list[Outcome] = [None] * count
+    if bulk and not begun and not transport.accepts_bulks:
         return unsent
-    bulk = _Bulk(requests) if len(requests) > 1 else None
-    request = bulk or requests[0]
-    node = transport.nodes.choose(request, timeout, bool(retry and retry.has_failed))
     try:
-        if bulk and not transport.accepts_bulks:
-            return unsent
-        seconds = attempt_seconds(timeout, deadline)
-        interval = probe_interval(timeout)
-        answer = await transport.send_to(node, request, seconds, interval, retry)
-        if bulk and answer.status == 200:
-            return _outcomes(transport, node, bulk, answer)
-        return unsent if bulk and _is_refusal(node, answer.status) else [answer] * len(requests)
+        seconds, interval = attempt_seconds(timeout, deadline), probe_interval(timeout)
+        answer = await transport.send_to(node, request, seconds, interval, retry, begun)
+        if not bulk or answer.status != 200:
+            return unsent if bulk and _is_refusal(node, answer.status) else [answer] * count
+        outcomes = _outcomes(node, bulk, answer)
+        for outcome in outcomes:
+            if type(outcome) is Failure:
+                transport.on_failure(node, outcome.error, bulk)
+        return outcomes
     except AttemptError as error:
         if bulk and (isinstance(error, NoRoom) or _is_refusal(node, error.status)):
             return unsent
-        return [transport.on_failure(node, error, request)] * len(requests)
+        return [transport.on_failure(node, error, request)] * count
     except ParleyError:
         # The token file is unreadable. Each call gets its own error when it tries again.
         return unsent
-    finally:
-        transport.release_permit()
 
 
 async def send_as_batch(transport: Transport, requests: Sequence[Request]) -> list[Answer]:
@@ -159,7 +197,7 @@ def _is_refusal(node: Node, status: int | None) -> bool:
     return status is not None and 400 <= status < 500 and status not in (401, 429)
 
 
-def _outcomes(transport: Transport, node: Node, bulk: _Bulk, answer: Answer) -> list[Outcome]:
+def _outcomes(node: Node, bulk: _Bulk, answer: Answer) -> list[Outcome]:
     outcomes: list[Outcome] = [None] * len(bulk.requests)
     name, sent_at = answer.node, answer.sent_at
     try:
@@ -175,7 +213,7 @@ def _outcomes(transport: Transport, node: Node, bulk: _Bulk, answer: Answer) -> 
                 try:
                     outcomes[index] = raise_if_retryable(own, request)
                 except AttemptError as error:
-                    outcomes[index] = transport.on_failure(node, error, bulk)
+                    outcomes[index] = Failure(node, error)
     except (KeyError, TypeError, ValueError):
         raise AttemptError("the response to a bulk is invalid", in_doubt=True) from None
     return outcomes

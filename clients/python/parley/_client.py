@@ -14,7 +14,7 @@ from typing import Any, ClassVar, Concatenate, ParamSpec, TypeVar, cast
 
 from ._addresses import Address, parse_addresses
 from ._arguments import Duration, JSONDefault, json_body, json_value, seconds, warn_once
-from ._cluster import BlockingSender, Cluster
+from ._cluster import AsyncSender, BlockingSender, Cluster
 from ._credentials import tls_context, token_source
 from ._deliveries import Delivery
 from ._errors import ParleyError
@@ -132,6 +132,11 @@ class Core:
         if self._settings.addresses == redirection.addresses:
             return not self._has_nodes
         return not redirection.is_allowed(self._settings.addresses)
+
+    @property
+    def async_sender(self) -> Sender:
+        """With it, a call that awaits nothing but its sender runs on the caller's event loop."""
+        return AsyncSender(self.cluster)
 
     def run(
         self,

@@ -8,6 +8,7 @@ import asyncio
 import contextlib
 import functools
 import os
+import threading
 import time
 import weakref
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
@@ -15,11 +16,12 @@ from typing import Any, ParamSpec, Protocol, TypeVar, cast
 
 from . import _direct
 from ._cleanups import Cleanup, Cleanups
+from ._direct_lanes import DirectLane
 from ._errors import ParleyError, closed_error
-from ._handoff import Mailbox, Reply, bridge_to
+from ._handoff import Bridge, Mailbox, Reply, bridge_to
 from ._headroom import current_job
 from ._http import IdleConnections
-from ._lanes import Call, Lane, continue_alone
+from ._lanes import Call, Lane
 from ._requests import Answer, Request
 from ._retries import RetryState
 from ._threads import Result, Waiter, gevent_hub
@@ -53,7 +55,9 @@ class Cluster(Transport):
         #: A caller's thread is waiting for its own response, at most until this time.
         self._busy_until = 0.0
         self._reads, self._changes = Lane(), Lane()
-        self._mailbox = Mailbox(self.loop)
+        #: Its `lanes` are those of the latest event loop on a caller's thread.
+        self._thread = threading.local()
+        self.mailbox = Mailbox(self.loop)
         self._cleanups = Cleanups(self.loop)
         self._process = os.getpid()
         # A client that is dropped without `close` must not leak its sockets.
@@ -72,7 +76,7 @@ class Cluster(Transport):
         """Starts `function` on the background loop."""
         self._check_caller()
         result = Result[T]()
-        self._mailbox.post(self._begin, Reply(result), _bind(function, *args, **kwargs))
+        self.mailbox.post(self._begin, Reply(result), _bind(function, *args, **kwargs))
         return result
 
     def run(self, function: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> T:
@@ -104,13 +108,30 @@ class Cluster(Transport):
     def _is_lone(self, request: Request) -> bool:
         """True if the client is in working order, and no other call could share the request."""
         lane = self._changes if request.is_mutation else self._reads
-        if lane.is_busy and self._may_share(request):
+        if lane.is_busy and self.may_share(request):
             return False
-        is_ready = self.has_answered and not self.is_closed and self.has_free_permit
-        return is_ready and self._busy_until < time.monotonic()
+        return self.is_ready and self._busy_until < time.monotonic()
 
-    def request_async(self, request: Request) -> Awaitable[Answer]:
-        return self.ask_async(self._submit, request)
+    async def request_async(self, request: Request, retry: RetryState | None = None) -> Answer:
+        """Like `request`, for a caller's event loop. The response must not grant anything."""
+        loop = asyncio.get_running_loop()
+        lanes: tuple[DirectLane, DirectLane] | None = getattr(self._thread, "lanes", None)
+        if not lanes or lanes[0].bridge.loop is not loop:
+            lanes = self._thread.lanes = self._direct_lanes(bridge_to(self.loop))
+        lane = lanes[request.is_mutation]
+        future: asyncio.Future[Answer] = loop.create_future()
+        reply = Reply(future, lane.bridge.results)
+        lane.add(self, Call(request, reply, 0, retry))
+        try:
+            return await future
+        except asyncio.CancelledError:
+            self.call_soon(reply.cancel)
+            raise
+
+    def _direct_lanes(self, bridge: Bridge) -> tuple[DirectLane, DirectLane]:
+        self._check_caller()
+        reads = DirectLane(bridge, self.mailbox, self._reads, self.closers)
+        return reads, DirectLane(bridge, self.mailbox, self._changes, self.closers)
 
     def ask(self, function: Callable[[Reply, T], None], argument: T) -> Any:
         """Calls `function` on the background loop, and blocks until the reply is completed."""
@@ -118,7 +139,7 @@ class Cluster(Transport):
         result: Waiter | Result[Any] = Waiter() if self._callers_hub is None else Result()
         reply = Reply(result)
         try:
-            self._mailbox.post(function, reply, argument)
+            self.mailbox.post(function, reply, argument)
             return result.wait()
         except BaseException:
             if result.cancel():
@@ -147,7 +168,7 @@ class Cluster(Transport):
 
     def close(self) -> Result[None]:
         """The result is complete at once for a handler, which would otherwise wait for itself."""
-        self._mailbox.post(self._close, Reply(result := Result[None]()))
+        self.mailbox.post(self._close, Reply(result := Result[None]()))
         if (job := current_job.get()) and job.cluster is self and not job.is_released:
             (result := Result[None]()).set_result(None)
         return result
@@ -215,7 +236,7 @@ class Cluster(Transport):
         # A bulk has one timeout for all its calls.
         is_usual = not retry or (retry.timeout == self.timeout and not retry.causes)
         # The lanes close with the client, but its cleanups go on.
-        if is_usual and self._may_share(request) and not self.is_closed:
+        if is_usual and self.may_share(request) and not self.is_closed:
             return await self.send_soon(request, retry)
         return await super().send(request, retry)
 
@@ -229,18 +250,10 @@ class Cluster(Transport):
         self._submit(reply, request, retry)
         return future
 
-    def _may_share(self, request: Request) -> bool:
-        return request.is_shareable and not request.waits_until and self.accepts_bulks
-
     def _submit(self, reply: Reply, request: Request, retry: RetryState | None = None) -> None:
         deadline = retry.deadline if retry else time.monotonic() + self.timeout
-        call = Call(request, reply, deadline, retry)
-        if self.is_closed:
-            reply.fail(closed_error())
-        elif self._may_share(request):
-            (self._changes if request.is_mutation else self._reads).add(self, call)
-        else:
-            continue_alone(self, call, None)
+        lane = self._changes if request.is_mutation else self._reads
+        lane.submit(self, Call(request, reply, deadline, retry))
 
 
 class BlockingSender:
@@ -256,6 +269,37 @@ class BlockingSender:
 
     async def send_once(self, request: Request, retry: RetryState) -> Answer | None:
         return self._cluster.run(self._cluster.send_once, request, retry)
+
+
+class AsyncSender:
+    """A `Sender` for a caller's event loop."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.timeout = cluster.timeout
+        self.nodes = cluster.nodes
+        self._cluster = cluster
+
+    async def send(self, request: Request, retry: RetryState | None = None) -> Answer:
+        # Only the background loop can give back what a canceled call was granted.
+        if request.exchanges is None and not request.waits_until:
+            return await self._cluster.request_async(request, retry)
+        return await self._in_background(self._cluster.send, request, retry or RetryState(self))
+
+    async def send_once(self, request: Request, retry: RetryState) -> Answer | None:
+        return await self._in_background(self._cluster.send_once, request, retry)
+
+    def _in_background(
+        self,
+        send: Callable[[Request, RetryState], Awaitable[T]],
+        request: Request,
+        retry: RetryState,
+    ) -> Awaitable[T]:
+        async def begin() -> T:
+            # The rest of the caller's iteration may have blocked its loop.
+            retry.restart()
+            return await send(request, retry)
+
+        return self._cluster.run_async(begin)
 
 
 def _bind(

@@ -135,7 +135,24 @@ class Connection:
             for _ in range(_MAX_LATE_READS):
                 if not poller.poll(0) or self._advance():
                     break
+        return self.has_response
+
+    @property
+    def descriptor(self) -> int | None:
+        """For a caller's loop, which only waits for input. None until the request is written."""
+        return None if self._unsent else self._socket.fileno()
+
+    @property
+    def has_response(self) -> bool:
         return type(self._outcome) is tuple
+
+    def read(self) -> bool:
+        """For a caller's loop, when there is input. True if the request has its outcome."""
+        try:
+            return self._advance()
+        except BaseException:
+            self._outcome = InvalidResponse("a signal handler interrupted the response")
+            raise
 
     async def wait(self, done: asyncio.Future[None]) -> bool:
         """True if the request has its outcome. Completing `done` ends the wait before that."""

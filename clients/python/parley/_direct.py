@@ -23,26 +23,35 @@ def begin(transport: Transport, request: Request, timeout: float) -> Exchange | 
         return None
     if (token := transport.known_token) is None:
         return None
-    transport.slots.prepare((request,))
+    transport.slots.prepare(request.calls)
     return transport.nodes.choose(request, timeout).begin(request, token)
 
 
+def wait_seconds(timeout: float) -> float:
+    return min(_WAIT_SECONDS, timeout / 20)
+
+
 def deadline(timeout: float, exchange: Exchange) -> float:
-    return exchange.sent_at + min(_WAIT_SECONDS, timeout / 20)
+    return exchange.sent_at + wait_seconds(timeout)
+
+
+def if_final(answer: Answer | None, request: Request) -> Answer | None:
+    """None if the call needs a new token, a new position or another attempt."""
+    if not answer or answer.status in (401, 428):
+        return None
+    try:
+        return raise_if_retryable(answer, request)
+    except AttemptError:
+        return None
 
 
 def final_answer(exchange: Exchange, deadline: float) -> Answer | None:
     """Blocks the thread. After None, `take_over` must follow."""
     try:
-        answer = exchange.wait_until(deadline)
-        if answer and answer.status not in (401, 428):
-            return raise_if_retryable(answer, exchange.request)
-    except AttemptError:
-        pass
+        return if_final(exchange.wait_until(deadline), exchange.request)
     except BaseException:
         exchange.abandon()
         raise
-    return None
 
 
 def take_over(

@@ -5,12 +5,15 @@ this process a fraction of what an ack for each would.
 """
 
 import time
+from collections.abc import Sequence
 
 from ._bulks import MAX_BYTES, attempt_together
 from ._cluster import Cluster
 from ._deliveries import Settlement
+from ._grants import Grants
+from ._http import Exchange
 from ._requests import Answer, Request, build_request
-from ._transport import Outcome
+from ._transport import Failure, Outcome
 
 #: The most jobs that a node delivers at once, and the most receipts in a list.
 MAX_JOBS = 100
@@ -44,32 +47,60 @@ def receive_request(queue: str, lease: float, count: int) -> Request:
     return request
 
 
-async def attempt_exchange(
-    cluster: Cluster, settlements: list[Settlement], receive: Request | None
-) -> tuple[Unsettled, Outcome]:
-    """Makes one attempt. The second result is the outcome of `receive`."""
-    now, node = time.monotonic(), cluster.node
-    listed = [each for each in settlements if each.is_listable]
-    if len(listed) < 2 or now < node.refuses_receipt_lists_until:
-        listed = []
-    singles = [each for each in settlements if not each.is_listable] if listed else settlements
-    requests = [each.request for each in singles]
-    requests += [_list_request(listed)] if listed else []
-    requests += [receive] if receive else []
-    outcomes = await attempt_together(cluster, requests, now + cluster.timeout)
-    received = outcomes.pop() if receive else None
-    unsettled: Unsettled = {}
-    if listed:
-        outcome = outcomes.pop()
-        cluster.slots.end(requests[len(singles)])
-        if isinstance(outcome, Answer) and outcome.status in _REFUSALS:
-            node.refuses_receipt_lists_until = time.monotonic() + _UNSUPPORTED_SECONDS
-        unsettled = _unacknowledged(listed, outcome)
-    for settlement, outcome in zip(singles, outcomes, strict=True):
-        if not isinstance(outcome, Answer) or outcome.status != 200:
-            settlement.request.is_shareable = False
-            unsettled[settlement] = outcome
-    return unsettled, received
+class JobExchange:
+    """The requests of one exchange. It must end with `attempt` or `end`."""
+
+    def __init__(
+        self, cluster: Cluster, settlements: list[Settlement], receive: Request | None
+    ) -> None:
+        self.settlements = settlements
+        self._cluster = cluster
+        self._node = cluster.node
+        self._receive = receive
+        listed = [each for each in settlements if each.is_listable]
+        if len(listed) < 2 or time.monotonic() < self._node.refuses_receipt_lists_until:
+            listed = []
+        self._listed = listed
+        self._singles = [it for it in settlements if not it.is_listable] if listed else settlements
+        self.requests = [each.request for each in self._singles]
+        self.requests += [_list_request(listed)] if listed else []
+        self._grants = Grants(cluster)
+        if receive:
+            self.requests.append(receive)
+            # A bulk can only carry it with a key.
+            receive.retry = "key"
+            self._grants.watch(receive)
+            self._grants.may_repeat(receive)
+
+    async def attempt(self, begun: Exchange | None) -> tuple[Unsettled, Outcome]:
+        """Makes or continues one attempt. The second result is the outcome of the receive."""
+        cluster = self._cluster
+        with self._grants as grants:
+            deadline = time.monotonic() + cluster.timeout
+            outcomes = await attempt_together(cluster, self.requests, deadline, begun=begun)
+            received = outcomes[-1] if self._receive else None
+            grants.is_unanswered = isinstance(received, Failure)
+            if self._listed:
+                cluster.slots.end(self.requests[len(self._singles)])
+            return self.unsettled(outcomes), received
+
+    def end(self) -> None:
+        """For an exchange of a caller's loop, whose requests all have their answers."""
+        self._cluster.slots.end(*self.requests)
+        self._grants.close()
+
+    def unsettled(self, outcomes: Sequence[Outcome]) -> Unsettled:
+        unsettled: Unsettled = {}
+        if self._listed:
+            outcome = outcomes[len(self._singles)]
+            if isinstance(outcome, Answer) and outcome.status in _REFUSALS:
+                self._node.refuses_receipt_lists_until = time.monotonic() + _UNSUPPORTED_SECONDS
+            unsettled = _unacknowledged(self._listed, outcome)
+        for settlement, outcome in zip(self._singles, outcomes, strict=False):
+            if not isinstance(outcome, Answer) or outcome.status != 200:
+                settlement.request.is_shareable = False
+                unsettled[settlement] = outcome
+        return unsettled
 
 
 def _list_request(listed: list[Settlement]) -> Request:
@@ -88,4 +119,6 @@ def _unacknowledged(listed: list[Settlement], outcome: Outcome) -> Unsettled:
     words = outcome.json().get("outcomes") if outcome.status == 200 else None
     if not isinstance(words, list) or len(words) != len(listed):
         return dict.fromkeys(listed)
+    if words.count("acknowledged") == len(words):
+        return {}
     return {each: None for each, word in zip(listed, words, strict=True) if word != "acknowledged"}

@@ -36,6 +36,10 @@ class Mailbox:
         # Otherwise all functions would run with the context variables of the first caller.
         self._context = contextvars.Context()
 
+    @property
+    def is_empty(self) -> bool:
+        return not self._items
+
     def post(self, function: Callable[..., object], *arguments: object) -> None:
         self._items.append((function, arguments))
         if self._woken_for != (drains := self._drains):

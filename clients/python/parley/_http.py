@@ -119,6 +119,18 @@ class Exchange:
         """Blocks the thread. After None, either `wait` or `abandon` must follow."""
         return self._finish() if self._connection.wait_until(deadline) else None
 
+    @property
+    def descriptor(self) -> int | None:
+        return self._connection.descriptor
+
+    def read(self) -> bool:
+        """Reads what has arrived. True once there is a response or a failure."""
+        return self._connection.read()
+
+    def take_answer(self) -> Answer | None:
+        """After `read`. It leaves a failure for `wait` to raise."""
+        return self._finish() if self._connection.has_response else None
+
     async def wait(self, done: asyncio.Future[None]) -> Answer | None:
         """None if `done` is completed first. Then another wait or `abandon` must follow."""
         if self.answer:

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from ._bulks import attempt_together, take_bulk
 from ._errors import closed_error, interrupted_error
 from ._handoff import Reply
+from ._http import Exchange
 from ._requests import Answer, Request
 from ._retries import RetryState
 from ._transport import Outcome, Transport
@@ -52,7 +53,29 @@ class Lane:
         """A new call is likely to find others to share a request with. Any thread may read this."""
         return self._in_flight > 0 or self._was_shared
 
-    def add(self, transport: Transport, call: Call) -> None:
+    @property
+    def has_calls(self) -> bool:
+        """Any thread may read this."""
+        return self._in_flight > 0
+
+    def submit(self, transport: Transport, call: Call) -> None:
+        if transport.is_closed:
+            call.reply.fail(closed_error())
+        elif transport.may_share(call.request):
+            self._add(transport, call)
+        else:
+            continue_alone(transport, call, None)
+
+    def take_over(self, transport: Transport, calls: list[Call], begun: Exchange | None) -> None:
+        """For calls from a caller's loop, which may have written their request."""
+        if begun:
+            self._in_flight += 1
+            transport.spawn(self._complete(transport, calls, begun))
+        else:
+            for call in calls:
+                self.submit(transport, call)
+
+    def _add(self, transport: Transport, call: Call) -> None:
         # The slow requests may outlast a timeout that is shorter than theirs.
         if (
             self._in_flight >= _MAX_IN_FLIGHT
@@ -91,9 +114,14 @@ class Lane:
         calls = [call for call in take_bulk(self._waiting) if not call.reply.future.cancelled()]
         self._was_shared = len(calls) > 1
         self._advance(transport, _USUAL_IN_FLIGHT)
+        await self._complete(transport, calls)
+
+    async def _complete(
+        self, transport: Transport, calls: list[Call], begun: Exchange | None = None
+    ) -> None:
         try:
             if calls:
-                await _send(transport, calls)
+                await _send(transport, calls, begun)
         except BaseException as error:
             transport.slots.end(*[call.request for call in calls])
             for call in calls:
@@ -104,7 +132,7 @@ class Lane:
             self._advance(transport, _USUAL_IN_FLIGHT)
 
 
-async def _send(transport: Transport, calls: list[Call]) -> None:
+async def _send(transport: Transport, calls: list[Call], begun: Exchange | None) -> None:
     task = asyncio.current_task()
     requests = [call.request for call in calls]
 
@@ -121,7 +149,9 @@ async def _send(transport: Transport, calls: list[Call]) -> None:
             deadline = call.deadline
         if (own := (call.retry or transport).timeout) < timeout:
             timeout = own
-    outcomes = await attempt_together(transport, requests, deadline, timeout)
+    if begun:
+        on_cancel()
+    outcomes = await attempt_together(transport, requests, deadline, timeout, begun=begun)
     for call, outcome in zip(calls, outcomes, strict=True):
         if isinstance(outcome, Answer):
             call.reply.succeed(outcome)

@@ -139,15 +139,24 @@ class Lease:
 
     def end(self, now: float | None = None) -> None:
         """Pass `now` to end many leases with one look at the clock."""
-        if (now or time.monotonic()) < self.lost.at:
-            self.lost.at = math.inf
-        else:
-            self.lost.set()
-        self.is_ended = True
+        self._mark_ended(now or time.monotonic())
         if self._renewal_task:
             self._renewal_task.cancel()
         if self._time_limit:
             self._time_limit.cancel()
+
+    def end_from_caller(self, now: float) -> None:
+        """Like `end`, on a caller's thread. Most leases need nothing of the background loop."""
+        self._mark_ended(now)
+        if self._renewal_task or self._time_limit:
+            self.cluster.call_soon(self.end)
+
+    def _mark_ended(self, now: float) -> None:
+        if now < self.lost.at:
+            self.lost.at = math.inf
+        else:
+            self.lost.set()
+        self.is_ended = True
 
     def lose(self, cause: str = "") -> None:
         if not self.is_ended:
@@ -176,7 +185,8 @@ class Lease:
 
     async def _keep_renewing(self) -> None:
         try:
-            while True:
+            # A caller's thread may have ended it just as this task was created.
+            while not self.is_ended:
                 await asyncio.sleep(self.remaining - self._seconds * 2 / 3)
                 # The answer may be the stored one of the first attempt.
                 sent_at = time.monotonic()

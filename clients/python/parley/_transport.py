@@ -180,6 +180,9 @@ class Transport:
     def accepts_bulks(self) -> bool:
         return self._is_batching and self.nodes.current.refuses_bulks_until <= time.monotonic()
 
+    def may_share(self, request: Request) -> bool:
+        return request.is_shareable and not request.waits_until and self.accepts_bulks
+
     async def send(self, request: Request, retry: RetryState | None = None) -> Answer:
         """Makes a call, and retries as the route table allows until a node responds."""
         return await self._send_alone(request, retry or RetryState(self), is_refused=False)
@@ -207,9 +210,11 @@ class Transport:
         return await self.send(request, retry)
 
     @property
-    def has_free_permit(self) -> bool:
-        """Any thread may read this, unlike `Semaphore.locked`, which iterates over the waiters."""
-        return self._permits_in_use < _MAX_CONCURRENT_REQUESTS
+    def is_ready(self) -> bool:
+        """True if a caller's thread may write a request itself."""
+        # Not `Semaphore.locked`, which iterates over the waiters of the background loop.
+        has_permit = self._permits_in_use < _MAX_CONCURRENT_REQUESTS
+        return has_permit and self.has_answered and not self.is_closed
 
     async def acquire_permit(self, deadline: float) -> bool:
         """Waits until another request may be in flight. False if that takes too long."""

@@ -27,10 +27,11 @@ from ._attempts import LATE_SECONDS
 from ._cluster import Cluster
 from ._deliveries import Delivery, Settlement, decode_deliveries
 from ._errors import LeaseLost, OutcomeUnknown, ParleyError, Postpone, Unavailable
-from ._exchanges import MAX_JOBS, attempt_exchange, receive_request, take_settlements
+from ._exchanges import MAX_JOBS, JobExchange, receive_request, take_settlements
 from ._grants import Grants
 from ._handoff import Mailbox, Reply
 from ._headroom import NoRoom
+from ._http import Exchange
 from ._leases import is_recent
 from ._order import StartOrder
 from ._outcomes import error_fields, postponement
@@ -53,6 +54,13 @@ class Finished:
     delivery: Delivery
     error: BaseException | None
     outcome: Mapping[str, object]
+
+    @property
+    def is_success(self) -> bool:
+        """True if the job just needs its ack."""
+        delivery = self.delivery
+        is_over = delivery.is_committed or delivery.is_released or delivery.lease.lost.is_set()
+        return self.error is None and not is_over
 
     @classmethod
     def unstarted(cls, delivery: Delivery) -> "Finished":
@@ -313,12 +321,20 @@ class Worker:
         self._poll = self._cluster.spawn(self._wait_for_jobs(self._reserve(MAX_JOBS)))
 
     def _begin_exchange(self, settlements: list[Settlement]) -> None:
-        count, sent_at = len(settlements), None
+        count, receive, sent_at = len(settlements), None, None
         if not self._poll and count + self._free > 0:
             count += self._reserve(MAX_JOBS - count)
-            self._order.receives.append(sent_at := time.monotonic())
+            receive, sent_at = receive_request(self._queue, self._lease, count), time.monotonic()
+        self._spawn_exchange(JobExchange(self._cluster, settlements, receive), count, sent_at)
+
+    def _spawn_exchange(
+        self, jobs: JobExchange, count: int, sent_at: float | None, begun: Exchange | None = None
+    ) -> None:
+        """Settles jobs. With `sent_at`, the same request then receives up to `count`."""
+        if sent_at:
+            self._order.receives.append(sent_at)
         self._exchanges += 1
-        self._spawn(self._exchange(settlements, count, sent_at))
+        self._spawn(self._exchange(jobs, count, sent_at, begun))
 
     def _reserve(self, limit: int) -> int:
         count = min(self._free, limit)
@@ -330,26 +346,18 @@ class Worker:
         self._dispatch_soon()
 
     async def _exchange(
-        self, settlements: list[Settlement], count: int, sent_at: float | None
+        self, jobs: JobExchange, count: int, sent_at: float | None, begun: Exchange | None
     ) -> None:
-        """Settles jobs. With `sent_at`, the same request then receives up to `count`."""
-        receive = receive_request(self._queue, self._lease, count) if sent_at else None
         try:
-            with Grants(self._cluster) as grants:
-                if receive:
-                    # A bulk can only carry it with a key.
-                    receive.retry = "key"
-                    grants.watch(receive)
-                    grants.may_repeat(receive)
-                unsettled, received = await attempt_exchange(self._cluster, settlements, receive)
-                grants.is_unanswered = isinstance(received, Failure)
+            unsettled, received = await jobs.attempt(begun)
         finally:
             self._exchanges -= 1
             if sent_at:
                 self._order.receives.remove(sent_at)
         if sent_at:
             count -= self._accept(received, count)
-        settled, now = [s.delivery for s in settlements if s not in unsettled], time.monotonic()
+        settled = [each.delivery for each in jobs.settlements if each not in unsettled]
+        now = time.monotonic()
         for delivery in settled:
             delivery.lease.end(now)
         self._drop(*settled)
