@@ -101,6 +101,7 @@ def test_only_quick_changes_go_to_the_leader(nodes: Nodes, name: str) -> None:
         parley.call("cache.increment", name, idempotency_key=name)
         parley.cache.get(name)
         parley.call("queue.receive", name, wait=1)
+        parley.chat.delete_room(parley.chat.create_room(name, "ann").id)
         parley.delete_image(parley.upload(b"GIF89a"))
         parley.cache.set_many({f"{name}-1": 1, f"{name}-2": 2})
     paths = [each.path for each in nodes.leader.requests]

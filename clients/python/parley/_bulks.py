@@ -178,6 +178,7 @@ async def send_as_batch(transport: Transport, requests: Sequence[Request]) -> li
     """Applies all of these new requests, or none and returns no answers."""
     body = _Bulk(requests).content()
     batch = Request("POST", "/batch", {}, {}, body, JSON, "answers", "key", is_mutation=True)
+    batch.is_for_leader = True
     batch.job, retry = requests[0].job, RetryState(transport)
     [outcome] = await attempt_together(transport, [batch], retry.deadline)
     # One by one, they need less room.

@@ -44,8 +44,11 @@ NO_POSITION = "/0"
 MAX_SHARED_BYTES = 64 << 10
 #: The routes whose successful responses need not be JSON, apart from those of images.
 _ANY_TYPE = ("/metrics", "/openapi.yaml", "/backup", "/clients/")
-#: The routes whose changes may take long at a healthy node.
-_SLOW_CHANGES = ("/images", "/members")
+#: The operations that may go to the leader. Not renewals, and not the other changes to rooms and
+#: tokens: the client's own node checks signals and tokens against its copy, which must have them.
+_FOR_LEADER = re.compile(
+    r"(?!lock\.renew|queue\.extend)(lock|queue|cache|register)\..*|batch|room\.publish"
+)
 _PLAIN = re.compile(r"[A-Za-z0-9_.~:-]*")
 
 
@@ -104,6 +107,8 @@ class Request:
     exchanges: deque[Any] | None = None
     #: The media type to ask for, unless it is part of a bulk.
     accept: str = ""
+    #: Its route is one that may go to the leader.
+    is_for_leader: bool = False
     #: Its latest attempt went to the leader instead of the current node.
     is_at_leader: bool = False
 
@@ -111,7 +116,7 @@ class Request:
     def suits_leader(self) -> bool:
         """True for a quick change that can be repeated at another node without any loss."""
         has_key = self.retry == "key" or "Idempotency-Key" in self.headers
-        return has_key and not self.waits_until and not self.path.startswith(_SLOW_CHANGES)
+        return has_key and not self.waits_until and self.is_for_leader
 
     @property
     def wait(self) -> float:
@@ -281,6 +286,7 @@ class _Template:
     retry: str
     is_mutation: bool
     is_shareable: bool
+    is_for_leader: bool
 
 
 @functools.cache
@@ -299,6 +305,7 @@ def _template(operation_id: str) -> _Template:
         route.retry != "repeat",
         # Only `batch` knows whether its operations take a lock or a job.
         route.is_shareable and operation_id != "batch",
+        bool(_FOR_LEADER.fullmatch(operation_id)),
     )
 
 
@@ -321,6 +328,7 @@ def request_from(
     request = Request(
         route.method, path, {}, {}, b"", "", route.signature, route.retry, route.is_mutation
     )
+    request.is_for_leader = route.is_for_leader
     for key in parameters:
         if (value := parameters[key]) is not None:
             _add_parameter(request, operation_id, route, key, value)
