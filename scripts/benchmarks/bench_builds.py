@@ -1,9 +1,11 @@
 """Gives each build of the Python library a process, so that one run can compare two of them."""
 
+import importlib
 import multiprocessing
 import sys
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
+from typing import Any
 
 
 def library_process(library: str | None = None) -> ProcessPoolExecutor:
@@ -20,3 +22,14 @@ def _use(library: str | None) -> None:
     assert "parley" not in sys.modules
     if library:
         sys.path.insert(0, library)
+
+
+def async_client(nodes: list[str], turn: int) -> Any:
+    """A client that has all the addresses, as an application's has.
+
+    It would pick its own node at random. That is the leader in exactly every third turn instead.
+    """
+    client = importlib.import_module("parley").AsyncParley(nodes)
+    known, own = client._cluster.nodes, nodes[turn % len(nodes)]
+    [known.current] = [node for node in known.all if node.address.authority == own]
+    return client

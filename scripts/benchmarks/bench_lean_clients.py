@@ -19,7 +19,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from concurrent.futures import Executor
 from typing import Any
 
-from bench_builds import library_process
+from bench_builds import async_client, library_process
 
 JOBS = 6_000
 CONCURRENCY = 32
@@ -75,7 +75,7 @@ async def run_parley(nodes: str, queue: str, measure: Measure = rate) -> Rates:
         if len(seen) == JOBS:
             done.set()
 
-    async with importlib.import_module("parley").AsyncParley(nodes) as parley:
+    async with async_client(nodes.split(","), 0) as parley:
         sent = await send_rate(lambda job: parley.send(queue, job), measure)
         return sent, await measure(parley.work(queue, handle, concurrency=CONCURRENCY, stop=done))
 
@@ -124,7 +124,7 @@ async def run_replicated_redis(port: str, queue: str) -> Rates:
     return await run_redis(port, queue, replicas=1)
 
 
-async def run_nats(address: str, queue: str) -> Rates:
+async def run_nats(addresses: str, queue: str) -> Rates:
     async def work(consumer: Any) -> None:
         left = JOBS
         while left:
@@ -133,6 +133,7 @@ async def run_nats(address: str, queue: str) -> Rates:
             await asyncio.gather(*(message.ack_sync(10) for message in got))
             left -= len(got)
 
+    address = addresses.partition(",")[0]
     async with await importlib.import_module("nats").connect(f"nats://{address}") as nats:
         stream = nats.jetstream()
         await stream.add_stream(name=queue, subjects=[queue], num_replicas=3, retention="workqueue")
@@ -176,10 +177,11 @@ def main() -> None:
         rates: dict[str, list[Rates]] = {name: [] for name in sides}
         for number in range(arguments.rounds):
             for name, (process, run, addresses) in sides.items():
-                # Each round uses another server, because it matters whether that is the leader.
+                # Each round begins at another server, because it matters whether that leads.
                 servers = addresses.split(",")
-                server = servers[number % len(servers)]
-                rates[name].append(process.submit(run_round, run, server).result())
+                first = number % len(servers)
+                rotated = ",".join(servers[first:] + servers[:first])
+                rates[name].append(process.submit(run_round, run, rotated).result())
         calls = {
             name: [process.submit(run_round, count_parley, addresses).result()]
             for name, (process, run, addresses) in sides.items()
