@@ -108,10 +108,12 @@ public struct Room: Equatable, Sendable {
     static func bytes(ofReader user: TextKey) -> Int { 48 + user.text.utf8.count }
 
     /// The sequence number of the last message that the user has read.
+    @inline(__always)  // A call would copy the room.
     public func readSequence(of user: String) -> UInt64 {
         History.origin(of: history.lastSequence) + (readPositions[TextKey(user)] ?? 0)
     }
 
+    @inline(__always)
     package func readPosition(of user: String) -> ReadPosition {
         var position = ReadPosition(
             user: user, readSequence: readSequence(of: user), lastSequence: history.lastSequence)

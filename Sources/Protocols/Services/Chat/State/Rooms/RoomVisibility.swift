@@ -66,7 +66,7 @@ public struct RoomVisibility: Wire {
 /// Rooms are looked up by name and by user, so the cost does not depend on the invisible ones.
 package struct RoomSelection {
     /// One of the indexes of `Rooms`, if all of its rooms are visible.
-    private var indexed = OrderedMap<RoomPosition, Nothing>()
+    private var indexed = OrderedMap<RoomPosition, RoomActivity.Slot>()
     /// The visible rooms that `indexed` lacks.
     private var others = OrderedMap<RoomPosition, Nothing>()
     /// How many rooms were examined.

@@ -37,12 +37,13 @@ extension Rooms {
         }
         examined += Self.badgeCost * candidates.count
         var totals = InboxTotals()
-        for id in candidates {
-            guard let room = table.read(id, { RoomPosition($0.creationIndex, id) }),
-                isInInbox(room, prefix, visibility, of: user),
-                let position = table.read(id, { $0.readPosition(of: user) })
+        let reader = TextKey(user)
+        for candidate in candidates {
+            guard let position = table.read(candidate.room, { $0.readPosition(of: user) }),
+                position.readSequence < position.lastSequence,
+                isInInbox(candidate, prefix, visibility, of: reader)
             else { continue }
-            let unread = position.lastSequence - min(position.readSequence, position.lastSequence)
+            let unread = position.lastSequence - position.readSequence
             totals.unreadCount += unread
             totals.badgeCount += unread - min(position.unreadableCount, unread)
         }

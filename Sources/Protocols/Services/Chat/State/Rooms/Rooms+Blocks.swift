@@ -92,6 +92,7 @@ extension Rooms {
         case .changes(let revision, let limit):
             return holding { $0.changed(after: revision, limit: limit).sequences }
         case .inbox(let prefix, let paging, let visibility):
+            guard blockSizes.stored > 0 else { return [] }
             let page = inboxPage(prefix, paging, visibility, of: query.requester.user)
             return page?.positions.flatMap { blocks(readByInboxEntryOf: $0.room) } ?? []
         case .rooms, .room, .members, .users, .signal, .roster, .badge: return []
@@ -100,9 +101,9 @@ extension Rooms {
 
     /// The stored blocks with a room's last message and its last readable one.
     package func blocks(readByInboxEntryOf room: UniqueID) -> [BlockReference] {
-        guard blockSizes.stored > 0, let history = table.read(room, { $0.history }) else {
-            return []
-        }
+        guard table.read(room, { $0.history.blockSizes.stored > 0 }) == true,
+            let history = table.read(room, { $0.history })
+        else { return [] }
         let shown = [history.lastSequence, history.lastReadableSequence ?? history.lastSequence]
         return blocks(of: room, holding: shown.filter { history.isStored($0) })
     }

@@ -128,7 +128,7 @@ extension Rooms {
     mutating func remove(_ id: UniqueID) {
         guard let room = table.removeValue(forKey: id) else { return }
         if room.host == nil { names[TextKey(room.name)] = nil }
-        positions[room.position] = nil
+        if let slot = positions.removeValue(forKey: room.position) { activity.remove(slot) }
         publicPositions[room.position] = nil
         if !room.inboxUsers.isEmpty {
             deletedLists.append((room.position, room.inboxUsers.makeIterator()))

@@ -76,6 +76,27 @@ package struct InboxPosition: Comparable, CustomStringConvertible {
     }
 }
 
+extension [InboxPosition] {
+    /// The first `count` positions after `start`, in order. It sorts only those that may be among
+    /// them: about 400 of 3,000 for the first 50.
+    func first(_ count: Int, after start: InboxPosition?) -> [InboxPosition] {
+        var kept: [InboxPosition] = []
+        var bound: InboxPosition?
+        // Newer rooms tend to have newer messages, so they narrow the bound sooner.
+        for position in reversed() {
+            if let bound, bound < position { continue }
+            if let start, !(start < position) { continue }
+            kept.append(position)
+            guard kept.count == 2 * count else { continue }
+            kept.sort()
+            kept.removeLast(count)
+            bound = kept.last
+        }
+        kept.sort()
+        return Array(kept.prefix(count))
+    }
+}
+
 extension Room {
     /// It lacks a message while that is evicted.
     package func inboxEntry(of user: String?, admin: NodeID) -> InboxEntry {
@@ -90,8 +111,8 @@ extension Room {
     }
 }
 
-// Each request sorts its rooms, because an index by activity would make every message pay for it.
-// A history knows the time of its last message even while that is evicted.
+// Each request compares the times of its rooms. With a sorted index for each user, a message would
+// have to update all users of its room.
 extension Rooms {
     /// An inbox is refused if it would have to examine more rooms.
     package static let maxInboxRooms = 20_000
@@ -122,45 +143,48 @@ extension Rooms {
         _ prefix: String, _ paging: Paging, _ visibility: RoomVisibility, of user: String?
     ) -> (positions: [InboxPosition], hasMore: Bool, examined: Int)? {
         let prefix = RoomVisibility.Pattern(prefix, isPrefix: true)
-        let start = paging.after.flatMap { InboxPosition($0) }
+        var start = paging.after.flatMap { InboxPosition($0) }
         guard start != nil || paging.after == nil,
             let candidates = candidates(prefix, visibility, of: user)
         else { return nil }
-        // Passing a room to a function would copy it, so these loops read single fields.
-        var positions: [InboxPosition] = []
-        for id in candidates {
-            let position = table.read(id) {
-                InboxPosition(id, $0.creationIndex, lastMessageAt: $0.history.lastStamp)
-            }
-            if let position, start.map({ $0 < position }) ?? true { positions.append(position) }
-        }
-        func isIncluded(_ position: InboxPosition) -> Bool {
-            let listed = RoomPosition(LogIndex(position.creationIndex), position.room)
-            return isInInbox(listed, prefix, visibility, of: user)
-        }
+        let reader = user.map { TextKey($0) }
+        let limit = min(max(paging.limit, 0), ChatQuery.maximumScatteredItems)
         var page: [InboxPosition] = []
-        for position in positions.sorted() where position != page.last && isIncluded(position) {
-            guard page.count < min(paging.limit, ChatQuery.maximumScatteredItems) else {
-                return (page, true, candidates.count)
-            }
-            page.append(position)
+        func isIncluded(_ position: InboxPosition) -> Bool {
+            isInInbox(position, prefix, visibility, of: reader)
         }
-        return (page, false, candidates.count)
+        // The first round fills the page, unless it has candidates that are not included.
+        var count = limit + 1
+        while true {
+            let round = candidates.first(count, after: start)
+            for position in round where position != page.last && isIncluded(position) {
+                guard page.count < limit else { return (page, true, candidates.count) }
+                page.append(position)
+            }
+            guard round.count == count else { return (page, false, candidates.count) }
+            start = round.last
+            count *= 8
+        }
     }
 
+    @inline(__always)  // A badge calls it for each room.
     func isInInbox(
-        _ room: RoomPosition, _ prefix: RoomVisibility.Pattern, _ visibility: RoomVisibility,
-        of user: String?
+        _ candidate: InboxPosition, _ prefix: RoomVisibility.Pattern, _ visibility: RoomVisibility,
+        of user: TextKey?
     ) -> Bool {
-        guard let name = table.read(room.second, { $0.name }), prefix.matches(name) else {
-            return false
+        // Passing a room to a function would copy it, so this reads single fields.
+        let fields = table.read(candidate.room) {
+            (name: $0.name, index: $0.creationIndex, isPrivate: $0.isPrivate, users: $0.inboxUsers)
         }
-        let isListed = user.map { roomsByUser.contains(Pair(TextKey($0), room)) } == true
+        // The candidate may be a deleted room whose ID a repeated creation has used again.
+        guard let room = fields, room.index.rawValue == candidate.creationIndex,
+            prefix.matches(room.name)
+        else { return false }
+        let isListed = user.map { room.users.contains($0) } == true
         guard isListed || !visibility.isListedOnly else { return false }
-        guard publicPositions.contains(room) else {
-            return isListed || visibility.includes(name, isPrivate: true)
-        }
-        return visibility.includes(name) && !hides(room.second, from: user, visibility)
+        if room.isPrivate { return isListed || visibility.includes(room.name, isPrivate: true) }
+        return visibility.includes(room.name)
+            && !hides(candidate.room, from: user?.text, visibility)
     }
 
     /// An upper bound for the number of `candidates`, without looking at them.
@@ -178,31 +202,41 @@ extension Rooms {
     /// permission, or if that finds too many, by prefix alone.
     func candidates(
         _ prefix: RoomVisibility.Pattern, _ visibility: RoomVisibility, of user: String?
-    ) -> [UniqueID]? {
-        var ids: [UniqueID] = []
-        var hasRoom: Bool { ids.count <= Self.maxInboxRooms }
+    ) -> [InboxPosition]? {
+        var found: [InboxPosition] = []
+        var hasRoom: Bool { found.count <= Self.maxInboxRooms }
+        @inline(__always)
+        func add(_ room: RoomPosition, _ slot: RoomActivity.Slot) {
+            found.append(InboxPosition(room.second, room.first, lastMessageAt: activity[slot]))
+        }
         func add(matching pattern: RoomVisibility.Pattern) {
             for (name, id) in names.elements(from: pattern.name) {
                 guard hasRoom, pattern.matches(name.text) else { return }
-                ids.append(id)
+                let position = table.read(id) {
+                    InboxPosition(id, $0.creationIndex, lastMessageAt: $0.history.lastStamp)
+                }
+                if let position { found.append(position) }
             }
         }
         let readable = visibility.isListedOnly ? [] : visibility.readable
         var patterns = visibility.isListedOnly ? [] : visibility.moderated
         if !patterns.contains(where: { $0.narrowed(to: prefix) == prefix }) {
-            if let user = user.map({ TextKey($0) }) {
-                let lowest = Pair(user, RoomPosition(.zero, .minimum))
-                for (key, _) in roomsByUser.elements(from: lowest) {
-                    guard hasRoom, key.first == user else { break }
+            if let user {
+                // Counting the user's rooms is faster than comparing the name in each key.
+                let count = listedRoomCount(of: user)
+                let lowest = Pair(TextKey(user), RoomPosition(.zero, .minimum))
+                found.reserveCapacity(min(count, Self.maxInboxRooms + 1))
+                for (key, slot) in roomsByUser.elements(from: lowest).prefix(count) {
+                    guard hasRoom else { break }
                     // The patterns find the subscribed rooms, which must not count twice.
                     if !readable.isEmpty, publicPositions.contains(key.second) { continue }
-                    ids.append(key.second.second)
+                    add(key.second, slot)
                 }
             }
             if readable.contains(.all) {
-                for (position, _) in publicPositions {
+                for (position, slot) in publicPositions {
                     guard hasRoom else { break }
-                    ids.append(position.second)
+                    add(position, slot)
                 }
             } else {
                 patterns += readable
@@ -210,10 +244,10 @@ extension Rooms {
             for case let pattern? in patterns.map({ $0.narrowed(to: prefix) }) {
                 add(matching: pattern)
             }
-            if hasRoom { return ids }
+            if hasRoom { return found }
         }
-        ids = []
+        found = []
         add(matching: prefix)
-        return hasRoom ? ids : nil
+        return hasRoom ? found : nil
     }
 }

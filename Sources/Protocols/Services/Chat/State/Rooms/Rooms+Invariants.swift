@@ -62,6 +62,24 @@ extension Rooms {
         check("the sizes of the rooms add up", byteCount == bytes && membershipCount == memberships)
         checkUsers(&check, listed: listed)
         checkRestrictions(&check)
+        checkActivity(&check)
+    }
+
+    private func checkActivity(_ check: inout Invariants) {
+        check(
+            "each room has a slot of its own", activity.isUsed(exactlyBy: positions.map(\.value)))
+        for (_, room) in table {
+            guard let slot = positions[room.position] else { continue }
+            check(
+                "inboxes know the time of a room's last message",
+                activity[slot] == room.history.lastStamp)
+            check(
+                "all indexes have the same slot for a room",
+                (room.isPrivate || publicPositions[room.position] == slot)
+                    && room.inboxUsers.allSatisfy {
+                        roomsByUser[Pair($0.key, room.position)] == slot
+                    })
+        }
     }
 
     private func checkRestrictions(_ check: inout Invariants) {

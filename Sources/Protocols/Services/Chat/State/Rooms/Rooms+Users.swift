@@ -76,7 +76,7 @@ extension Rooms {
             room.inboxUsers[user] = Nothing()
             return room.position
         }
-        if let position { roomsByUser[Pair(user, position)] = Nothing() }
+        if let position { roomsByUser[Pair(user, position)] = positions[position] }
     }
 
     /// Puts a user on the list. Without `role`, a listed user keeps theirs.

@@ -19,11 +19,12 @@ public struct Rooms: Equatable, Sendable {
     /// The rooms of this cluster by name.
     package var names = OrderedMap<TextKey, UniqueID>()
     /// The rooms of this cluster in order of creation.
-    package var positions = OrderedMap<RoomPosition, Nothing>()
+    package var positions = OrderedMap<RoomPosition, RoomActivity.Slot>()
     /// Those that are not private.
-    var publicPositions = OrderedMap<RoomPosition, Nothing>()
+    var publicPositions = OrderedMap<RoomPosition, RoomActivity.Slot>()
     /// The private and the subscribed rooms of each user, and some that are deleted.
-    var roomsByUser = OrderedMap<Pair<TextKey, RoomPosition>, Nothing>()
+    var roomsByUser = OrderedMap<Pair<TextKey, RoomPosition>, RoomActivity.Slot>()
+    var activity = RoomActivity()
     /// The users of deleted rooms that `roomsByUser` still has.
     var deletedLists: [(room: RoomPosition, users: OrderedMap<TextKey, Nothing>.Iterator)] = []
     /// The mutes and bans in all rooms.
@@ -334,21 +335,27 @@ public struct Rooms: Equatable, Sendable {
         if !entry.replays(.noPacks) { lastErasure = entry.index }
     }
 
-    /// Changes the history, message keys or users of a room, and keeps the sizes up to date.
+    /// Changes the history, message keys or users of a room, and updates the sizes and `activity`.
     @discardableResult
     mutating func change<Result>(_ id: UniqueID, _ body: (inout Room) -> Result) -> Result? {
         var change = 0
         var sizes = blockSizes
+        var moved: (room: RoomPosition, time: ClusterTime?)?
         let result = table.update(id) { room -> Result in
             let before = room.contentBytes
             let sizesBefore = room.blockSizes
+            let timeBefore = room.history.lastStamp
             let result = body(&room)
+            if case let time = room.history.lastStamp, time != timeBefore {
+                moved = (RoomPosition(room.creationIndex, id), time)
+            }
             change = room.contentBytes - before
             sizes.replace(sizesBefore, with: room.blockSizes)
             return result
         }
         blockSizes = sizes
         byteCount += change
+        if let moved, let slot = positions[moved.room] { activity[slot] = moved.time }
         return result
     }
 
@@ -456,9 +463,12 @@ public struct Rooms: Equatable, Sendable {
 
     /// Adds a public room whose id and name are unused.
     package mutating func insert(_ room: Room) {
-        if room.host == nil { names[TextKey(room.name)] = room.id }
-        if room.host == nil { positions[room.position] = Nothing() }
-        if room.host == nil { publicPositions[room.position] = Nothing() }
+        if room.host == nil {
+            let slot = activity.add(room.history.lastStamp)
+            names[TextKey(room.name)] = room.id
+            positions[room.position] = slot
+            publicPositions[room.position] = slot
+        }
         countByOwner.add(1, to: room.owner)
         if room.deletion != nil { trackDeletion(of: room.id) }
         byteCount += room.baseBytes + room.contentBytes
