@@ -104,6 +104,22 @@ struct InboxTests {
         #expect(driver.pages("", RoomVisibility()) == [["t/2 e", "t/1 c"]])
     }
 
+    @Test("a page of a user's list of rooms examines only as many rooms as it needs")
+    mutating func roomList() {
+        for number in 0..<20 { driver.create("more/\(number)", users: ["ben"]) }
+        var (paging, names) = (Paging(limit: 3), [String]())
+        repeat {
+            let query = ChatQuery(.rooms(name: nil, paging, everyPublicRoom), by: "ben")
+            var examined = 0
+            let answer = driver.chat.answer(query, of: "", examined: &examined) { $0 }
+            guard case .rooms(let page, let next) = answer else { break }
+            #expect(examined <= 5)
+            names += page.map(\.creation.name)
+            paging.after = next
+        } while paging.after != nil
+        #expect(names == ["t/1", "t/2", "t/public", "lobby"] + (0..<20).map { "more/\($0)" })
+    }
+
     @Test("a page of changes has each message once, in the order of their last changes")
     mutating func changes() {
         let room = "\(roomID(2))"

@@ -132,7 +132,7 @@ struct ReleaseSliceTests {
         command.action = .deleteRoom
         _ = log.apply(.room(command), to: roomID(1).description)
         #expect(log.service.rooms.roomsByUser.count == 100)
-        #expect(log.service.rooms.listedRooms(of: "u7").isEmpty)
+        #expect(Array(log.service.rooms.listedRooms(of: "u7")).isEmpty)
         var entry = applied()
         for _ in 0..<4 { log.service.finish(&entry) }
         #expect(log.service.rooms.roomsByUser.isEmpty)

@@ -69,8 +69,10 @@ extension Chat {
             return true
         }
         let start = cursor.hosted
+        // One room beyond the page shows that there is a next one.
         let selection = RoomSelection(
-            rooms, named: name, visibility, user: user, maxCost: Self.maxExaminedRooms)
+            rooms, named: name, visibility, user: user, maxCost: Self.maxExaminedRooms,
+            page: (start, min(max(paging.limit, 0), rooms.table.count) + 1))
         examined += selection.cost
         guard selection.isTruncated else {
             let isComplete = selection.forEach(after: start, add)

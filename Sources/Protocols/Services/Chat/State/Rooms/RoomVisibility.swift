@@ -77,9 +77,10 @@ package struct RoomSelection {
 
     package var count: Int { indexed.count + others.count }
 
+    /// With `page`, the selection may lack the rooms that are not among the first `count` after `start`.
     package init(
         _ rooms: Rooms, named name: String?, _ visibility: RoomVisibility, user: String?,
-        maxCost: Int = .max
+        maxCost: Int = .max, page: (start: RoomPosition, count: Int)? = nil
     ) {
         self.maxCost = maxCost
         if let name {
@@ -99,10 +100,17 @@ package struct RoomSelection {
             for pattern in visibility.moderated {
                 add(matching: pattern, of: rooms) { isPrivate in isPrivate || !readsAll }
             }
-            for position in user.map(rooms.listedRooms) ?? [] {
+            guard let user else { return }
+            var missing = page?.count ?? .max
+            for position in rooms.listedRooms(of: user, from: page?.start) {
+                guard missing > 0 else { break }
                 cost += 1
                 // A subscription makes no room visible.
-                if !rooms.publicPositions.contains(position) { others[position] = Nothing() }
+                guard position != page?.start, !rooms.publicPositions.contains(position) else {
+                    continue
+                }
+                others[position] = Nothing()
+                missing -= 1
             }
         }
     }

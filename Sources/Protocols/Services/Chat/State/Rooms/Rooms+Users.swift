@@ -34,8 +34,13 @@ extension Rooms {
     }
 
     /// The private and the subscribed rooms of a user, in order of creation.
-    func listedRooms(of user: String) -> [RoomPosition] {
-        roomsByUser.secondKeys(of: TextKey(user), from: RoomPosition(.zero, .minimum))
+    func listedRooms(
+        of user: String, from start: RoomPosition? = nil
+    ) -> some Sequence<RoomPosition> {
+        let lowest = Pair(TextKey(user), start ?? RoomPosition(.zero, .minimum))
+        return roomsByUser.elements(from: lowest).lazy
+            .prefix { $0.key.first == lowest.first }
+            .map { $0.key.second }
             .filter { deletedLists.isEmpty || positions.contains($0) }
     }
 
