@@ -99,7 +99,7 @@ load-test: ### load every HTTP route of the local nodes with locust
 bench-peers: ### compare Parley with NATS, Redis, PostgreSQL, etcd, Garage and others: ROUNDS=5, PART=servers,journal,tmpfs,images,library,lean,celery,django,memory; OTHER_NODE=file and OTHER_LIBRARY=dir add another build
 	@scripts/benchmarks/bench-peers
 
-bench-node: ### measure Parley alone: PART=threads, growth, history, storage, copies, packs, export, jobs, inbox, subscribers, builds or failover
+bench-node: ### measure Parley alone: PART=threads, growth, history, storage, copies, packs, export, jobs, inbox, subscribers, rooms, builds or failover
 	@scripts/benchmarks/bench-node
 
 bench-instructions: ### count instructions and allocations per request: LOADS=chat,queue, ACCESS=open, KEEP=dir, TABLE=check or write
