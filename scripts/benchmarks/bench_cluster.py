@@ -22,7 +22,6 @@ from pathlib import Path
 from typing import Any
 
 PROGRAMS, WORK, BASE_PORT = Path(sys.argv[1]), Path(sys.argv[2]), int(sys.argv[3])
-NODE_PROGRAM = PROGRAMS / "parley-node"
 BULK_SIZE = 250
 #: The statuses of the operations that had to be sent again.
 retries: list[int] = []

@@ -11,15 +11,15 @@ import sys
 import time
 from pathlib import Path
 
-from bench_cluster import NODE_PROGRAM, Connection, cluster
+from bench_cluster import Connection, cluster
 
 ROUNDS = int(os.environ.get("ROUNDS", 15))
 #: Long enough that the first election no longer affects the next.
 SECONDS_OF_LOAD = 1
 
 
-def failover_milliseconds(program: Path) -> float:
-    with cluster(program) as (leader, follower, _):
+def failover_milliseconds(other: Path | None) -> float:
+    with cluster(other) as (leader, follower, _):
         client, sent = Connection(follower), 0
         end = time.monotonic() + SECONDS_OF_LOAD
         while time.monotonic() < end:
@@ -33,7 +33,7 @@ def failover_milliseconds(program: Path) -> float:
         client.call("POST", "/queue/failover", b"{}")
         elapsed = time.monotonic() - killed_at
         if follower.get("/queue/failover/stats")["depth"] <= sent:
-            sys.exit(f"{program} has lost a job")
+            sys.exit(f"{leader.program} has lost a job")
         return elapsed * 1000
 
 
@@ -43,7 +43,7 @@ def report(title: str, values: list[float], digits: int) -> None:
 
 
 def main() -> None:
-    builds = {"own": NODE_PROGRAM}
+    builds: dict[str, Path | None] = {"own": None}
     if other := os.environ.get("OTHER_NODE"):
         builds["other"] = Path(other).resolve()
     times: dict[str, list[float]] = {name: [] for name in builds}
