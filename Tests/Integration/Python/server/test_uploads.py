@@ -188,7 +188,8 @@ def test_downloads_have_a_lifetime_and_are_public_only_without_tokens(
 
 
 def test_damage_after_a_download_is_not_served(nodes: Cluster) -> None:
-    body = os.urandom(200_000)
+    # A shorter image would be served from memory.
+    body = os.urandom((8 << 20) + 1)
     place = post(nodes, body, "rot")[1]
     image = place.rpartition("/")[2]
     directory = Path(nodes.directory / "node1/images")
