@@ -82,7 +82,13 @@ package struct RestoreChecker: Checker {
     private static func compare(
         _ state: ReplicatedState, with restored: ReplicatedState, of owner: String
     ) throws(Violation) {
-        guard let difference = StructuralDiff.difference(state, restored) else { return }
+        // These cover `RoomActivity`, which the comparison skips.
+        var invariants = Invariants()
+        restored.rooms.checkInvariants(&invariants)
+        let violated = invariants.failure.map { ".rooms, which violates \($0)" }
+        guard let difference = StructuralDiff.difference(state, restored) ?? violated else {
+            return
+        }
         throw Violation(
             name,
             "the state of \(owner) after \(state.applied.index.rawValue) entries comes back from a "
