@@ -16,6 +16,7 @@ from test_python_lone_calls import without_background
 from cluster import Cluster, Proxy, until
 from gateway import Gateway, Request, page
 from parley import AsyncJob, AsyncParley, OutcomeUnknown, Postpone
+from parley._async_worker import AsyncWorker
 from parley._connection import Connection
 
 pytestmark = pytest.mark.long
@@ -209,6 +210,29 @@ def test_closing_ends_a_call_in_flight(gateway: Gateway, name: str) -> None:
         await parley.close()
         with pytest.raises(OutcomeUnknown):
             await call
+
+    run(gateway.url, main)
+
+
+@pytest.mark.usefixtures("patient")
+def test_jobs_that_arrive_as_the_worker_closes_get_their_handler(
+    gateway: Gateway, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def main(parley: AsyncParley) -> None:
+        def close_first(worker: AsyncWorker, *arguments: Any) -> None:
+            parley._cluster.start(worker.close)
+            until(worker._stopping.is_set, "the stop")
+            parley._cluster.run(asyncio.sleep, 0)
+            replace(worker, *arguments)
+
+        async def handle(job: AsyncJob) -> None:
+            seen.append(job.id)
+
+        seen, replace = list[str](), AsyncWorker._replace
+        monkeypatch.setattr(AsyncWorker, "_replace", close_first)
+        ids = await parley.send_many(name, [{}] * 8)
+        await parley.work(name, handle, lease=HOUR, grace=HOUR)
+        assert 1 < len(seen) < len(ids) and seen == ids[: len(seen)]
 
     run(gateway.url, main)
 

@@ -204,14 +204,16 @@ class AsyncWorker(Worker):
         is_held_up = self._finished and len(io.attempts) < MAX_IN_FLIGHT
         if io.is_open and not is_held_up and not io.is_overdue(sent_by):
             return
-        if io.recall() and (handlers := self._finished.copy()):
+        if io.recall():
+            handlers = self._finished.copy()
             del self._finished[: len(handlers)]
             self._without_job += len(handlers)
             try:
                 self._on_free(handlers)
             except Exception as error:
                 self.crash(error)
-            self._dispatch()
+            if handlers or self._stopping.is_set():
+                self._dispatch()
 
     def _start(self, deliveries: list[Delivery]) -> None:
         self._without_job -= len(deliveries)
@@ -226,4 +228,6 @@ class AsyncWorker(Worker):
             self._io.open()
 
     def _dismiss(self) -> None:
-        self._bridge.results.post(self._wake, itertools.repeat(None))
+        # A step may be about to start jobs, which need their handlers. `_collect` follows it.
+        if self._io.recall():
+            self._bridge.results.post(self._wake, itertools.repeat(None))
