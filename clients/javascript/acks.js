@@ -45,6 +45,7 @@ export class AckPacker {
       toPart(this.#client, build("queue.ackMany", this.#queue, { body }));
     const list = part && part.operation ? part : undefined;
     const single = list ? acks.filter(({ receipt }) => !receipt) : acks;
+    const leader = this.#client.nodes.otherLeader;
     return {
       parts: list ? [...single, list] : single,
       /** @param {(Answer | undefined)[]} answers */
@@ -52,21 +53,23 @@ export class AckPacker {
         for (const [index, { resolve }] of single.entries()) {
           resolve([200, ...STALE].includes(answers[index]?.status ?? 0));
         }
-        if (list) this.#resolveList(plain, answers[single.length]);
+        const hasLeaderFailed = leader !== undefined && !this.#client.nodes.otherLeader;
+        if (list) this.#resolveList(plain, answers[single.length], hasLeaderFailed);
       },
     };
   }
 
   /**
    * Proxies refuse a list in various ways, some of them together with its bulk. So every failure
-   * counts as a refusal.
+   * counts as a refusal, except one at the leader, which the next list avoids anyway.
    * @param {HeldAck[]} acks
    * @param {Answer | undefined} answer
+   * @param {boolean} hasLeaderFailed
    */
-  #resolveList(acks, answer) {
+  #resolveList(acks, answer, hasLeaderFailed) {
     const outcomes = answer?.status === 200 ? answer.json?.outcomes : undefined;
     const isAnswered = outcomes?.length === acks.length;
-    if (!isAnswered) this.#singleUntil = now() + UNSUPPORTED_TIME;
+    if (!isAnswered && !hasLeaderFailed) this.#singleUntil = now() + UNSUPPORTED_TIME;
     for (const [index, { resolve }] of acks.entries()) {
       resolve(isAnswered && OUTCOMES.includes(outcomes[index]));
     }

@@ -137,7 +137,65 @@ def test_a_worker_acknowledges_at_the_leader_and_waits_at_its_own_node(
     scene.driver.begin("work", queue=name, concurrency=4, grace=0)
     scene.repeat(work, lambda: any(each.path == "/bulk" for each in scene.leader.requests))
     until(lambda: cluster.call("GET", f"/queue/{name}/stats")["waiting_consumers"], "the wait")
-    assert all(each.key and "wait" not in each.query for each in calls(scene.leader))
+    assert all(each.key and each.query.get("wait", "0") == "0" for each in calls(scene.leader))
+
+
+@pytest.mark.parametrize("fault", ["lost", "late"])
+def test_a_worker_keeps_its_jobs_in_order_if_the_leaders_response_fails(
+    scene: Scene, cluster: Cluster, name: str, fault: str
+) -> None:
+    def lose(request: Request) -> bytes | None:
+        if not any(each.path.endswith("/receive") for each in request.operations):
+            return None
+        scene.leader.deliver(request)
+        lost.append(request)
+        if fault == "lost":
+            return page(502)
+        key = request.operations[-1].key
+        until(lambda: key in [each.key for each in calls(scene.own)], "the retry")
+        return None
+
+    def work() -> None:
+        jobs = [{"n": n} for n in range(8)]
+        sends = [{"method": "POST", "path": f"/queue/{name}", "body": job} for job in jobs]
+        cluster.call("POST", "/bulk", {"operations": sends})
+        assert [scene.driver.read()["job"] for _ in jobs] == jobs
+
+    scene.fault, lost = lose, list[Request]()
+    scene.driver.begin("work", queue=name, grace=0)
+    scene.repeat(work, lambda: lost)
+    work()
+    assert scene.own.seen("/nack") == []
+
+
+def test_a_worker_goes_on_with_lists_of_receipts_after_the_leader_has_failed(
+    scene: Scene, cluster: Cluster, name: str
+) -> None:
+    def is_list(request: Request) -> bool:
+        return b'"receipts"' in request.body
+
+    def fail(request: Request) -> bytes | None:
+        if is_list(request):
+            failed.append(request)
+        return page(502) if failed else None
+
+    def work() -> None:
+        cluster.call("POST", "/bulk", jobs)
+        for _ in range(32):
+            scene.driver.read()
+
+    jobs = {"operations": [{"method": "POST", "path": f"/queue/{name}", "body": {"n": 1}}] * 32}
+    scene.fault, failed = fail, list[Request]()
+    scene.driver.begin("work", queue=name, concurrency=8, grace=0)
+    scene.repeat(work, lambda: failed)
+    work()
+    scene.own.requests.clear()
+    # After a refusal, there would be none for a minute.
+    for _ in range(10):
+        work()
+        if any(map(is_list, scene.own.requests)):
+            return
+    pytest.fail("Each job has its own acknowledgment.")
 
 
 @pytest.mark.parametrize("fault", ["silence", "lost response", "503", "429"])

@@ -13,6 +13,7 @@ from ._deliveries import Settlement
 from ._grants import Grants
 from ._http import Exchange
 from ._requests import Answer, Request, build_request
+from ._retries import RetryState
 from ._transport import Failure, Outcome
 
 #: The most jobs that a node delivers at once, and the most receipts in a list.
@@ -73,16 +74,38 @@ class JobExchange:
             self._grants.may_repeat(receive)
 
     async def attempt(self, begun: Exchange | None) -> tuple[Unsettled, Outcome]:
-        """Makes or continues one attempt. The second result is the outcome of the receive."""
+        """Makes or continues one attempt, and another if the leader's response is lost.
+
+        The second result is the outcome of the receive.
+        """
         cluster = self._cluster
         with self._grants as grants:
-            deadline = time.monotonic() + cluster.timeout
-            outcomes = await attempt_together(cluster, self.requests, deadline, begun=begun)
+            retry, sent_at = RetryState(cluster), begun.sent_at if begun else time.monotonic()
+            outcomes = await attempt_together(cluster, self.requests, retry.deadline, begun=begun)
+            if self._receive and all(map(_is_lost_at_leader, outcomes)):
+                outcomes = await self._repeat(outcomes, retry, sent_at)
             received = outcomes[-1] if self._receive else None
             grants.is_unanswered = isinstance(received, Failure)
             if self._listed:
                 cluster.slots.end(self.requests[len(self._singles)])
             return self.unsettled(outcomes), received
+
+    async def _repeat(
+        self, failures: list[Outcome], retry: RetryState, sent_at: float
+    ) -> list[Outcome]:
+        """The leader may only be slow. If its jobs were given back, later ones would overtake."""
+        failure = failures[-1]
+        assert isinstance(failure, Failure)
+        retry.record(failure.node, failure.error, is_mutation=True)
+        repeated = await attempt_together(self._cluster, self.requests, retry.deadline, retry=retry)
+        outcomes = failures.copy()
+        for index, outcome in enumerate(repeated):
+            # Anything else leaves the doubt.
+            if isinstance(outcome, Answer) and (outcome.status == 200 or outcome.is_definite):
+                # It may be the stored answer, whose leases began with the first attempt.
+                outcome.sent_at = sent_at
+                outcomes[index] = outcome
+        return outcomes
 
     def end(self) -> None:
         """For an exchange of a caller's loop, whose requests all have their answers."""
@@ -101,6 +124,10 @@ class JobExchange:
                 settlement.request.is_shareable = False
                 unsettled[settlement] = outcome
         return unsettled
+
+
+def _is_lost_at_leader(outcome: Outcome) -> bool:
+    return isinstance(outcome, Failure) and outcome.error.is_at_leader and outcome.error.in_doubt
 
 
 def _list_request(listed: list[Settlement]) -> Request:
