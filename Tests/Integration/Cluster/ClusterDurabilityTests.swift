@@ -1,5 +1,4 @@
 import Glibc
-import Protocols
 import TestTiers
 import Testing
 
@@ -38,9 +37,9 @@ extension Live {
             return node.dataDirectory + "/" + (try #require(segments.last))
         }
 
-        /// The end of the last sector of a segment that has more than fill.
+        /// The length of a segment without its fill, all of whose bytes have the highest bit set.
         private func writtenLength(_ segment: String) -> Int {
-            LogFill.writtenLength(of: contents(of: segment), after: 0)
+            (contents(of: segment).lastIndex { $0 < 0x80 } ?? 0) + 1
         }
 
         @Test("the fill of a killed node's log is no damage")
@@ -67,7 +66,7 @@ extension Live {
             let node = cluster.nodes[0]
             let log = try lastSegment(node)
             let garbage = (0..<bytes).map { UInt8(truncatingIfNeeded: $0 &* 167 &+ 91) }
-            try write(garbage, to: log, at: writtenLength(log))
+            try write(garbage, to: log, at: min(writtenLength(log) + 64, contents(of: log).count))
             try node.startAndServe()
             #expect(node.logged("the end of the log is damaged and is cut"))
             #expect(try node.history(of: room, through: messages.count) == messages)

@@ -7,6 +7,8 @@ import Testing
 @Suite("Write-ahead log: the fill after the last batch")
 struct LogFillTests {
     private let name = DataFile.logName(1)
+    private let fill = FillPattern(
+        seed: LogFormat.seed(incarnation: LogTestDisk.incarnation, segment: 1))
     private let step = 16_384
 
     /// A log whose last batch has entry 2, spans sectors and has overwritten fill. `staleMark` is the
@@ -76,12 +78,12 @@ struct LogFillTests {
         // Each bit of the mask is a lost sector.
         for mask in 1..<16 {
             var disk = sectors.indices.filter { mask >> $0 & 1 == 1 }.reduce(intact) {
-                replacing(sectors[$1], with: LogFill.bytes(in: sectors[$1]), on: $0)
+                replacing(sectors[$1], with: fill.bytes(in: sectors[$1]), on: $0)
             }
             let found = try disk.start(machine: 8, lostTail: .repairFromPeers)
             #expect(found.durable.entries == [logEntry(1)] && !found.durable.mayLackTail)
             let end = found.writer.end.offset
-            #expect(LogFill.writtenLength(of: disk.read(name)!, after: end) == end)
+            #expect(fill.writtenLength(of: disk.read(name)!, after: end) == end)
         }
     }
 
@@ -112,6 +114,20 @@ struct LogFillTests {
         }
     }
 
+    @Test("an entry with the fill of another directory does not excuse damage")
+    func foreignFill() throws {
+        var (disk, _, writer, last) = try filled()
+        let start = last.upperBound + logBatchSize + 9 + 25
+        let other = FillPattern(seed: LogFormat.seed(incarnation: Incarnation(1), segment: 1))
+        let entry = Entry(
+            index: LogIndex(3), term: Term(1), stamp: .zero, kind: .command,
+            payload: other.bytes(in: start..<start + 2_000))
+        disk.perform(writer.append([LogWrite(entries: [entry])]))
+        let found = try replacing(start..<start + 1, with: [0], on: disk).recover(
+            machine: 8, lostTail: .repairFromPeers)
+        #expect(found.durable.entries.count == 2 && found.durable.mayLackTail)
+    }
+
     @Test("the mark is synced once, when the log has been idle for a tick")
     func markSync() {
         var syncer = MarkSyncer()
@@ -129,7 +145,7 @@ struct LogFillTests {
         let end = last.upperBound + logBatchSize + 9 + 25 + 20
         let entry = Entry(
             index: LogIndex(3), term: Term(1), stamp: .zero, kind: .command,
-            payload: LogFill.bytes(in: end - 20..<end))
+            payload: fill.bytes(in: end - 20..<end))
         disk.commit(&writer, LogWrite(entries: [entry]))
         #expect(writer.end.offset == end)
         let type = last.upperBound + 8
@@ -144,7 +160,7 @@ struct LogFillTests {
         for end in [last.lowerBound, 1_024] {
             let lost = end..<last.upperBound
             #expect(throws: RecoveryError.corrupt(file: name, offset: end, reason: .shortened)) {
-                try replacing(lost, with: LogFill.bytes(in: lost), on: disk).recover(
+                try replacing(lost, with: fill.bytes(in: lost), on: disk).recover(
                     machine: 7, lostTail: .repairFromPeers)
             }
         }

@@ -101,9 +101,10 @@ private struct LiveVolume: Volume {
     func preallocate(_ range: Range<Int>, of name: String) {
         let file = open("\(executor.path)/\(name)", O_WRONLY | O_CLOEXEC)
         guard file >= 0 else { return }
+        let before = size(of: name)?.allocated
         fallocate(file, FALLOC_FL_KEEP_SIZE, off_t(range.lowerBound), off_t(range.count))
         // Without a journal, the inode could otherwise outlive a power failure that its new extents do not.
-        fsync(file)
+        if size(of: name)?.allocated != before { fsync(file) }
         close(file)
     }
 

@@ -90,10 +90,11 @@ struct LogReplay: Equatable {
             offset += LogFormat.batchSize + batch.length
         }
         previousLength = offset
+        let fill = FillPattern(seed: seed)
         let records = BatchHeader(bytes, at: offset, segmentSeed: seed)?.length ?? 0
         return .read(
-            length: offset, written: LogFill.writtenLength(of: bytes, after: offset),
-            isUnfinished: LogFill.isUnfinished(
+            length: offset, written: fill.writtenLength(of: bytes, after: offset),
+            isUnfinished: fill.isUnfinished(
                 offset..<offset + LogFormat.batchSize + records, in: bytes))
     }
 

@@ -51,6 +51,8 @@ public struct LogWriter: Equatable, Sendable {
     private(set) var lastSync: LogPosition
     var pins = BackupPins()
     private var fill: LogFill
+    /// That of the last segment.
+    package var fillPattern: FillPattern { FillPattern(seed: segmentSeed) }
 
     /// A segment's number and the highest index ever written to it.
     struct Segment: Equatable, Sendable {
@@ -361,7 +363,9 @@ public struct LogWriter: Equatable, Sendable {
         recordedOffset = synced
         // Reserve capacity for the sync operations that follow.
         operations.reserveCapacity(operations.count + 3)
-        fill.write(bytes, to: name, at: offset, limit: segmentLimit, into: &operations)
+        fill.write(
+            bytes, to: name, at: offset, limit: segmentLimit, pattern: fillPattern,
+            into: &operations)
         offset += size
         if count > 0 { contentEnd = offset }
         return operations

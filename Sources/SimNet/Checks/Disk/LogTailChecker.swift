@@ -21,7 +21,8 @@ package struct LogTailChecker: Sendable {
     package static func check(_ batch: Range<Int>, in file: String, _ directory: DirectoryView)
         -> Violation?
     {
-        // The mark is not synced, so after a power failure it does not cover the batch.
+        guard let fill = directory.writer?.fillPattern else { return nil }
+        // The mark is not synced yet, so after a power failure it does not cover the batch.
         let restarted = directory.diskAfterPowerFailure(Prng(seed: 0))
         func recover(_ disk: Disk, _ range: Range<Int>, _ replacement: [UInt8]) -> RecoveryResult? {
             var damaged = disk.read(file)
@@ -46,12 +47,12 @@ package struct LogTailChecker: Sendable {
         }
         // A power failure before the sync could have kept any of the sectors.
         for range in split(batch) {
-            let found = recover(restarted, range, LogFill.bytes(in: range))
+            let found = recover(restarted, range, fill.bytes(in: range))
             guard found?.tornTail == true, found?.durable.mayLackTail == intact.durable.mayLackTail
             else { return violation("not simply drop a last batch that lacks some of its sectors") }
         }
         // Nothing shows what else was lost, and it may have been a vote.
-        guard recover(directory.disk, batch, LogFill.bytes(in: batch)) == nil else {
+        guard recover(directory.disk, batch, fill.bytes(in: batch)) == nil else {
             return violation("start although its log ends before the sync mark")
         }
         return nil

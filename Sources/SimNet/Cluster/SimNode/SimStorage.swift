@@ -315,7 +315,7 @@ struct SimStorage: Sendable {
         case .append(let name, let bytes):
             logOperations[position] = .append(name, [UInt8](repeating: 0, count: bytes.count))
         case .write(let name, let offset, let bytes):
-            let fill = LogFill.bytes(in: offset..<offset + bytes.count)
+            let fill = writer!.fillPattern.bytes(in: offset..<offset + bytes.count)
             logOperations[position] = .write(name, at: offset, fill)
         default: preconditionFailure("only an append or a write can be lost")
         }
