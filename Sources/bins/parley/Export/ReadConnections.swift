@@ -25,8 +25,8 @@ final class ReadConnections {
     ) {
         sentAhead.removeAll()
         for path in paths where !isLimited {
-            // `get` tries again, and reports the failure.
-            guard let connection = try? idle.popLast() ?? node.open(within: timeout),
+            // `get` tries again with the whole timeout, and reports the failure.
+            guard let connection = try? idle.popLast() ?? node.open(within: timeout / 10),
                 (try? send(path, headers, to: node, over: connection)) != nil
             else { return }
             sentAhead[path] = connection
