@@ -117,10 +117,11 @@ struct Request: Sendable {
 
     var needsCleanup: Bool { late == nil && grantKind != nil }
 
-    /// True for a change that loses nothing if it has to be repeated at another node.
+    /// True for a change that loses nothing if it has to be repeated at another node. The cluster
+    /// does not remember a refusal under the caller's own key.
     var suitsLeader: Bool {
         guard operations.isEmpty else { return operations.allSatisfy(\.suitsLeader) }
-        return routeSuitsLeader && retry == .key && wait == 0 && !isInDoubt
+        return routeSuitsLeader && retry == .key && wait == 0 && !isInDoubt && !hasOwnKey
     }
 
     var isShareable: Bool { mayShare && wait == 0 && body?.count ?? 0 <= 16 << 10 }

@@ -42,6 +42,7 @@ struct RetryState {
     mutating func node(for request: Request) async throws -> Node {
         let isFirst = exchange(&isFirstAttempt, with: false)
         if isFirst, let leader = cluster.otherLeader, request.suitsLeader,
+            request.operations.isEmpty || leader.acceptsBulks,
             deadline - now() >= 4 * LeaderTracker.timeout
         {
             isAtLeader = true
