@@ -75,11 +75,12 @@ export function build(id, name, { body, ...parameters } = {}) {
 }
 
 /**
- * True for a change that loses nothing if it has to be repeated at another node.
+ * True for a change that loses nothing if it has to be repeated at another node. The cluster does
+ * not remember a refusal under the caller's own key.
  * @param {Request} request
  */
-export function suitsLeader({ routeSuitsLeader, retry }) {
-  return routeSuitsLeader === true && retry === "key";
+export function suitsLeader({ routeSuitsLeader, retry, headers }) {
+  return routeSuitsLeader === true && retry === "key" && !("Idempotency-Key" in headers);
 }
 
 /**

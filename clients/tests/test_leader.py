@@ -125,6 +125,14 @@ def test_all_other_calls_stay_at_the_own_node(scene: Scene, cluster: Cluster, na
     assert calls(scene.third) == []
 
 
+@pytest.mark.parametrize("driver_command", ["javascript"], indirect=True)
+def test_a_call_with_the_callers_key_stays_at_the_own_node(scene: Scene, name: str) -> None:
+    scene.reach(scene.leader)
+    scene.driver.call("send", queue=name, data={}, idempotencyKey=name)
+    assert scene.leader.seen(f"/queue/{name}") == []
+    assert scene.own.seen(f"/queue/{name}")[0].headers["idempotency-key"] == name
+
+
 def test_a_worker_acknowledges_at_the_leader_and_waits_at_its_own_node(
     scene: Scene, cluster: Cluster, name: str
 ) -> None:

@@ -98,7 +98,8 @@ def test_only_quick_changes_go_to_the_leader(nodes: Nodes, name: str) -> None:
     with at_leader(nodes) as parley:
         nodes.leader.requests.clear()
         parley.send(name, {})
-        parley.call("cache.increment", name, idempotency_key=name)
+        parley.call("cache.increment", name)
+        parley.call("cache.increment", f"{name}-own", idempotency_key=name)
         parley.cache.get(name)
         parley.call("queue.receive", name, wait=1)
         parley.chat.delete_room(parley.chat.create_room(name, "ann").id)

@@ -115,8 +115,8 @@ class Request:
     @property
     def suits_leader(self) -> bool:
         """True for a quick change that can be repeated at another node without any loss."""
-        has_key = self.retry == "key" or "Idempotency-Key" in self.headers
-        return has_key and not self.waits_until and self.is_for_leader
+        # Not with the caller's own key, under which the cluster does not remember a refusal.
+        return self.retry == "key" and not self.waits_until and self.is_for_leader
 
     @property
     def wait(self) -> float:
