@@ -347,9 +347,14 @@ def test_the_next_page_is_requested_early_and_only_guessed(
     responses = closed.call("POST", "/bulk", {"operations": [send_job] * 201})["responses"]
     with Gateway(closed.url(1)) as gateway:
         run(closed, "export", tmp_path, nodes=gateway.url)
-        pages = {request.query["after"] for request in gateway.seen(f"{room}/messages")}
-        assert all("connection" not in request.headers for request in gateway.seen("/messages"))
-    assert pages - {"7"} == {"0", "200", "400"}
+
+        def pages() -> set[str]:
+            return {request.query["after"] for request in gateway.seen(f"{room}/messages")}
+
+        # Only a request that is sent before the first page is parsed can take 7 for its end.
+        until(lambda: "7" in pages(), "the request for the wrong page")
+        assert pages() == {"0", "7", "200", "400"}
+        assert gateway.accepted_connections < len(gateway.requests)
     messages = [each for each in lines(tmp_path, "messages") if each["room_id"] == room]
     assert messages == history(closed, room)
     jobs = [job["id"] for job in lines(tmp_path, "jobs") if job["queue"] == name]

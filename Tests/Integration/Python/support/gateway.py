@@ -116,6 +116,7 @@ class Gateway:
         self.port: int = self._listener.getsockname()[1]
         self.url = f"http://{address[0]}:{self.port}{prefix}"
         self.requests: list[Request] = []
+        self.accepted_connections = 0
         #: Returns the response to send in place of the node's, or None to forward the request.
         self.intercept: Callable[[Request], bytes | None] = lambda _: None
         #: Changes the bytes that the node sends.
@@ -175,6 +176,7 @@ class Gateway:
         with contextlib.suppress(OSError):
             while True:
                 client, _ = self._listener.accept()
+                self.accepted_connections += 1
                 client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 self._sockets.add(client)
                 threading.Thread(target=self._serve, args=[client], daemon=True).start()
