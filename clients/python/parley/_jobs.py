@@ -1,5 +1,6 @@
 """Looks up, lists and cancels jobs, and changes the settings of a queue."""
 
+import functools
 import time
 from collections.abc import Awaitable
 from dataclasses import dataclass, field, fields
@@ -74,10 +75,23 @@ def parse_time(text: str | None) -> datetime | None:
     return datetime.fromisoformat(text) if text else None
 
 
+@functools.cache
+def _field_names(kind: Any) -> tuple[str, ...]:
+    return tuple(each.name for each in fields(kind))
+
+
 def record(kind: type[T], answer: dict[str, Any], **converted: object) -> T:
-    """Fills a dataclass from a response. Newer nodes may send more fields."""
-    known = {each.name: answer.get(each.name) for each in fields(kind)}  # type: ignore[arg-type]
-    return kind(**known | converted)
+    """Fills a dataclass from a response. Newer nodes may send more fields.
+
+    It skips `__init__`, which is slow in a frozen class. So `kind` must have neither slots nor
+    `__post_init__`.
+    """
+    instance = object.__new__(kind)
+    values = instance.__dict__
+    for name in _field_names(kind):  # type: ignore[arg-type]
+        values[name] = answer.get(name)
+    values.update(converted)
+    return instance
 
 
 async def unless_unknown(request: Awaitable[T]) -> T | None:

@@ -254,7 +254,9 @@ def parse_subscriber(data: dict[str, Any]) -> Subscriber:
 
 
 def parse_message(data: dict[str, Any], gap: bool = False) -> Message:
-    return Message(
+    return record(
+        Message,
+        data,
         username=data["username"],
         content=data["content"],
         sequence=data["sequence_number"],
@@ -262,11 +264,9 @@ def parse_message(data: dict[str, Any], gap: bool = False) -> Message:
         id=data["message_id"],
         gap=gap,
         epoch=data.get("epoch", 0),
-        data=data.get("data"),
         revision=data.get("revision", 0),
         edited_at=parse_time(data.get("edited_at")),
         deleted=data.get("deleted", False),
-        changed_by=data.get("changed_by"),
     )
 
 
@@ -308,10 +308,17 @@ def parse_change(data: dict[str, Any], group: str | None) -> RoomChange | None:
     )
 
 
+def _optional_message(data: dict[str, Any] | None) -> Message | None:
+    return parse_message(data) if data else None
+
+
 def parse_room(data: dict[str, Any]) -> RoomInfo:
-    last = data.get("last_message")
-    readable = data.get("last_readable_message", last)
-    return RoomInfo(
+    last = readable = _optional_message(data.get("last_message"))
+    if "last_readable_message" in data:
+        readable = _optional_message(data["last_readable_message"])
+    return record(
+        RoomInfo,
+        data,
         id=data["room_id"],
         name=data["room_name"],
         description=data["description"],
@@ -319,19 +326,13 @@ def parse_room(data: dict[str, Any]) -> RoomInfo:
         member_count=data["member_count"],
         private=data.get("private", False),
         last_sequence=data.get("last_sequence_number"),
-        revision=data.get("revision"),
         epoch=data.get("epoch", 0),
         read_sequence=data.get("read_sequence_number"),
-        unread_count=data.get("unread_count"),
         closed=data.get("closed", False),
         role=data.get("role", "editor"),
-        last_message=parse_message(last) if last else None,
-        last_readable_message=parse_message(readable) if readable else None,
-        badge_count=data.get("badge_count"),
+        last_message=last,
+        last_readable_message=readable,
         subscribed=data.get("subscribed", False),
-        restriction=data.get("restriction"),
-        restriction_reason=data.get("restriction_reason"),
-        data=data.get("data"),
         **_restriction_times(data),
     )
 
