@@ -91,7 +91,9 @@ struct LogReplay: Equatable {
         }
         previousLength = offset
         let fill = FillPattern(seed: seed)
-        let records = BatchHeader(bytes, at: offset, segmentSeed: seed)?.length ?? 0
+        // Without its header, a batch counts as the shortest one that has a record.
+        let records =
+            BatchHeader(bytes, at: offset, segmentSeed: seed)?.length ?? LogFormat.recordHeaderSize
         return .read(
             length: offset, written: fill.writtenLength(of: bytes, after: offset),
             isUnfinished: fill.isUnfinished(
