@@ -11,5 +11,5 @@
       node1 leads in term 3
       node2 leads no more
        the faults stop for node1 node2 node3
-       committed to 267
+       committed to 266
        held

@@ -14,9 +14,9 @@
 3.000 fill disk node1 for 5s
 3.000 client0 write r0 A
       node1 is down
-      node3 campaigns in term 3
-      node3 leads in term 3
-      committed to 16
+      node2 campaigns in term 3
+      node2 leads in term 3
+      committed to 17
       client0 writes r0: done
       committed to 19
 6.000 client0 write r0 B

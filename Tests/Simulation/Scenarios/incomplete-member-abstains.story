@@ -14,9 +14,9 @@
        node1 is down
 14.000 candidates all
        node2 campaigns in term 3
-       committed to 129
+       committed to 130
        node2 leads in term 3
        node1 starts, boot 2
        the faults stop for node1 node2 node3
-       committed to 175
+       committed to 219
        held

@@ -8,5 +8,5 @@
       committed to 1
       node1 leads in term 2
       the faults stop for node1 node2 node3
-       committed to 380
+       committed to 379
        held

@@ -40,9 +40,9 @@
       committed to 25
 9.000 client0 send GET /queue/jobs/messages/1?wait=1
       committed to 26
-      client0 gets queue jobs: job((id: 1, state: done, deliveries: 1, attempts: 25, priority: 0, sentAt: 1.158291724s, startedAt: 1.354069228s, finishedAt: 1.554273045s, dueAt: 61s, result: "350"), at: 6.847788717s)
+      client0 gets queue jobs: job((id: 1, state: done, deliveries: 1, attempts: 25, priority: 0, sentAt: 1.158291724s, startedAt: 1.354069228s, finishedAt: 1.554273045s, dueAt: 61s, result: "350"), at: 7.373884329s)
 9.500 client0 send GET /queue/jobs/messages/3
-      client0 gets queue jobs: job((id: 3, state: dead, body: "{\"job\":\"kept\"}", deliveries: 1, attempts: 25, priority: 0, sentAt: 1.753954774s, startedAt: 1.955129777s, finishedAt: 2.153955879s, history: [(attempt: 1, at: 2.153955879s, reason: unstorableResult)]), at: 7.345157437s)
+      client0 gets queue jobs: job((id: 3, state: dead, body: "{\"job\":\"kept\"}", deliveries: 1, attempts: 25, priority: 0, sentAt: 1.753954774s, startedAt: 1.955129777s, finishedAt: 2.153955879s, history: [(attempt: 1, at: 2.153955879s, reason: unstorableResult)]), at: 7.871325905s)
        the faults stop for node1 node2 node3
        node1 starts, boot 2
        committed to 28

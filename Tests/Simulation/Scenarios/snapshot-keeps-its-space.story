@@ -3,5 +3,5 @@
       committed to 1
       node1 leads in term 2
       the faults stop for node1
-       committed to 71
+       committed to 82
        held

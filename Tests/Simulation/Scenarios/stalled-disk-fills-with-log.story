@@ -10,5 +10,5 @@
       node1 leads in term 2
 2.000 stall disk node1 for 4s
       the faults stop for node1 node2 node3
-      committed to 161
+      committed to 216
       held

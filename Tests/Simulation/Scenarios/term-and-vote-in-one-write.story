@@ -10,16 +10,16 @@
       node3 is down
 8.000 candidates node1
 8.000 drop preVoteRequest node1->any skip 2
-       node1 campaigns in term 3
+      node1 campaigns in term 3
        node1 leads in term 3
-       committed to 28
+       committed to 31
 11.850 crash node2 lose unsynced for 500ms
        node2 is down
        node2 starts, boot 2
-       committed to 31
+       committed to 33
 13.000 heal
-       committed to 64
+       committed to 67
        the faults stop for node1 node2 node3
        node3 starts, boot 2
-       committed to 77
+       committed to 80
        held

@@ -26,9 +26,10 @@
 5.700 client0 write r0 B
       committed to 20
       client0 writes r0: done
-      committed to 22
+      committed to 21
 6.000 crash node2 power for 500ms
       node2 is down
+      committed to 22
       node2 starts, boot 3
       committed to 23
 8.000 client1 at node2
