@@ -20,6 +20,7 @@ struct CallModel: Sendable {
         /// Nil for an attempt.
         let answer: [UInt8]?
         let executedAt: ClusterTime
+        let position: UInt64
     }
 
     private var slots: [SlotID: Latest] = [:]
@@ -50,6 +51,9 @@ struct CallModel: Sendable {
             return .settled(.rejected(.superseded))
         }
         guard let latest else { return .execute(previous: nil) }
+        // Such a position says that the call was first sent after the forgotten one was executed. Only
+        // a client of a scenario, whose positions are fixed, can say that falsely.
+        if isUnknown, call.position >= latest.position { return .execute(previous: nil) }
         if call.number > latest.number {
             return .execute(previous: latest.answer == nil && !isUnknown ? latest.commandID : nil)
         }
@@ -67,6 +71,6 @@ struct CallModel: Sendable {
         maxWeight += 1_024 + answer.count
         slots[SlotID(caller: caller, slot: call.slot)] = Latest(
             number: call.number, commandID: commandID, answer: call.isAttempt ? nil : answer,
-            executedAt: entry.stamp)
+            executedAt: entry.stamp, position: entry.fence)
     }
 }
