@@ -18,5 +18,5 @@
        node2 leads in term 3
        node1 starts, boot 2
        the faults stop for node1 node2 node3
-       committed to 219
+       committed to 177
        held

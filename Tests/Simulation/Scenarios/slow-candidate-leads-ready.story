@@ -12,15 +12,14 @@
 6.000 candidates node2
 6.000 delay voteResponse node3->node2 by 2.5s
       node2 campaigns in term 3
-9.600 client0 write r0 A
-9.600 client0 write r0 B
+8.100 client0 write r0 A
+8.100 client0 write r0 B
+      client0 writes r0: failed
        node2 leads in term 3
        committed to 15
        client0 writes r0: done
-       committed to 16
-       client0 writes r0: done
-       committed to 18
+       committed to 17
        the faults stop for node1 node2 node3
        node1 starts, boot 2
-       committed to 22
+       committed to 21
        held
