@@ -48,6 +48,8 @@ extension Live {
                 try program("parley-bench"),
                 ["chat", "--reconnect", "--members", "--leavers", "4", "--rooms", "3"]
                     + ["--senders", "6", "--receivers", "24", "--rate", "100", "--seconds", "60"]
+                    // The report counts no message of a warm-up, but the rooms would.
+                    + ["--warmup", "0"]
                     + cluster.nodes.flatMap { ["--url", "ws://127.0.0.1:\($0.ports.webSocket)"] },
                 environment: [:], output: output)
             try eventually("the members send") {
