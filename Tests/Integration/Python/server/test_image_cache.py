@@ -13,6 +13,8 @@ from test_history import metric, parley
 pytestmark = pytest.mark.long
 
 MIB = 1 << 20
+# What the cache takes to remember that a piece was read.
+ENTRY_BYTES = 512
 
 
 @pytest.fixture(scope="module")
@@ -32,11 +34,18 @@ def cached_image(nodes: Cluster) -> str:
 
     def download() -> bool:
         assert send(nodes, nodes.access, "GET", f"/images/{image}")[::2] == (200, b"hello")
-        return cache_bytes(nodes) > 0
+        return cache_bytes(nodes) > ENTRY_BYTES
 
     # On a busy machine, the image may expire before the metric is read.
     until(download, "the image in the cache")
     return image
+
+
+def test_an_image_that_is_downloaded_once_is_not_kept(nodes: Cluster) -> None:
+    image = upload(nodes)
+    assert send(nodes, nodes.access, "GET", f"/images/{image}")[::2] == (200, b"hello")
+    assert cache_bytes(nodes) <= ENTRY_BYTES
+    send(nodes, nodes.access, "DELETE", f"/images/{image}")
 
 
 def test_a_deleted_image_leaves_the_cache_before_its_file_is_removed(nodes: Cluster) -> None:

@@ -4,17 +4,20 @@ import Protocols
 ///
 /// It answers only file steps, which the node issues after it has checked the client's access and that
 /// the image exists. A piece expires however often it is used, so damage to its file does not stay hidden.
+///
+/// The first read of a piece leaves only an entry without bytes. Keeping them would cost a page fault
+/// for every 4 KiB, and many images are downloaded only once.
 struct PieceCache {
     /// An image and the offset of a piece.
     private typealias Key = Pair<TextKey, UInt64>
 
     private struct Entry {
         let hash: [UInt8]
-        let bytes: [UInt8]
+        let bytes: [UInt8]?
         let expiresAt: Instant
         /// The file operation that has read it.
         let number: UInt64
-        var byteCount: Int { bytes.capacity + PieceCache.entryBytes }
+        var byteCount: Int { (bytes?.capacity ?? 0) + PieceCache.entryBytes }
     }
 
     static let lifetime = Interval.seconds(10)
@@ -31,10 +34,11 @@ struct PieceCache {
     /// The result of a step, if it need not be performed.
     func result(of step: ImageFileStep) -> ImageFileResult? {
         guard case .readPart(let id, let part, let piece, let start, mayCache: true) = step,
-            let entry = entries[Pair(TextKey(id), start)], entry.hash == piece.hash
+            let entry = entries[Pair(TextKey(id), start)], entry.hash == piece.hash,
+            let bytes = entry.bytes
         else { return nil }
         let range = Int(part.lowerBound - start)..<Int(part.upperBound - start)
-        return .bytes(PieceVerifier.cut(range, from: entry.bytes, at: 0), hash: entry.hash)
+        return .bytes(PieceVerifier.cut(range, from: bytes, at: 0), hash: entry.hash)
     }
 
     /// Call it for each step that goes to the directory.
@@ -53,8 +57,9 @@ struct PieceCache {
         guard let (key, hash) = pending.removeValue(forKey: number),
             case .bytes(let bytes, hash) = result
         else { return }
+        let kept = entries[key] == nil ? nil : bytes
         remove(key)
-        let entry = Entry(hash: hash, bytes: bytes, expiresAt: now + Self.lifetime, number: number)
+        let entry = Entry(hash: hash, bytes: kept, expiresAt: now + Self.lifetime, number: number)
         entries[key] = entry
         keysByNumber[number] = key
         byteCount += entry.byteCount
