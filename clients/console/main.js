@@ -15,6 +15,7 @@ import { addresses, addressInUse, answering, pollNodes } from "./nodes.js";
 import { action, currentRoute, link, page, errorMessage, formValue } from "./page.js";
 import { card, empty, field } from "./parts.js";
 import { queuesView } from "./queues.js";
+import { routesView } from "./routes.js";
 
 /** @typedef {import("./page.js").View<any>} View */
 
@@ -26,6 +27,7 @@ const views = new Map([
   ["cache", { label: "Cache", open: cacheView }],
   ["images", { label: "Images", open: imagesView }],
   ["chat", { label: "Chat", open: chatView }],
+  ["routes", { label: "Routes", open: routesView }],
 ]);
 
 /** A token, optionally quoted or after "Authorization: Bearer". Group 1 is the token. */
@@ -61,9 +63,8 @@ class Screen {
 
   async load() {
     // Wait for the first status, so that a closed cluster refuses one request and not several.
-    if (access.refusal !== undefined || this.isForbidden || addresses[0].state === "connecting") {
-      return;
-    }
+    const mayBeRefused = access.refusal !== undefined || addresses[0].state === "connecting";
+    if (this.isForbidden || (mayBeRefused && !this.view.isPublic)) return;
     this.#loading?.abort();
     const { signal } = this.#loading = new AbortController();
     const token = access.token;
@@ -110,7 +111,7 @@ function redraw() {
 function draw() {
   const { route, view, data } = screen;
   const focused = document.activeElement;
-  const needsToken = access.refusal !== undefined;
+  const needsToken = access.refusal !== undefined && !view.isPublic;
   const isLockedOut = needsToken && data === undefined;
   const title = isLockedOut ? "This cluster is closed" : view.title;
   const parent = route.name && !isLockedOut && views.get(route.view)?.label;

@@ -18,6 +18,7 @@ import { restrictionTerms } from "./format.js";
  * @property {(signal: AbortSignal) => Promise<T>} load
  * @property {(data: T) => import("./dom.js").Content} draw
  * @property {number} [interval] Seconds between loads. Default: 1.
+ * @property {boolean} [isPublic] It needs no token, even on a closed cluster.
  * @property {() => void} [close]
  */
 

@@ -16,6 +16,7 @@ from pathlib import Path
 from urllib.parse import quote, urlsplit
 
 import pytest
+import yaml
 from console import (
     MARKUP,
     SVG,
@@ -612,6 +613,61 @@ def test_the_roles_are_those_that_the_node_declares(
     console.open(f"/chat/{name}")
     expect(console.page.get_by_role("option")).to_have_text(["reader", "poster", "owner"])
     console.sees("A reader cannot post")
+
+
+def test_the_routes_are_those_that_the_node_describes(
+    closed_cluster: Cluster, new_console: Opener
+) -> None:
+    cluster, console = closed_cluster, new_console(closed_cluster)
+    page = console.page
+    text = cluster.call("GET", "/openapi.yaml").decode()
+    text = text.replace("Create a room", f"Create a room {MARKUP}")
+    api = yaml.safe_load(text)
+    ids = [call["operationId"] for methods in api["paths"].values() for call in methods.values()]
+    page.route("**/openapi.yaml", lambda route: route.fulfill(response=route.fetch(), body=text))
+
+    # This view needs no token.
+    console.allowed.append(r"^Failed to load resource: .* status of 401")
+    console.open("/queues")
+    console.sees("This cluster is closed")
+    page.get_by_role("link", name="Routes").click()
+    expect(page.get_by_role("rowheader")).to_have_count(len(ids))
+    expect(page.get_by_label("Token")).to_have_count(0)
+    parse = "async text => (await import('/clients/console/yaml.js')).parseYAML(text)"
+    assert page.evaluate(parse, text) == api
+    console.inspect("routes")
+
+    console.submit({"Path, field or words": MARKUP + " nowhere"})
+    console.sees("Nothing found")
+    console.submit({"Path, field or words": "post CREATOR_ID"})
+    expect(page.get_by_role("rowheader")).to_have_text(["POST /rooms"])
+    console.sees(f"Create a room {MARKUP}")
+    page.get_by_role("link", name="POST /rooms").click()
+    console.sees(MARKUP, "it needs a token", '{"room_name":"tea","creator_id":"ann"}')
+    for name, shown in [
+        ("Idempotency-Key header", "the first response again"),
+        ("room_name required", "string, 1 to 255 bytes"),
+        ("users", "array of (string, 1 to 255 bytes), up to 1,000 items"),
+        ("roles", "Requires private."),
+        ("Location header", "The path of the room."),
+        ("409", "the name is taken"),
+        ("504", "it may or may not have been done"),
+    ]:
+        expect(console.row(name)).to_contain_text(shown)
+    console.inspect("route")
+    page.get_by_role("link", name="Room", exact=True).click()
+    expect(console.row("room_id")).to_be_visible()
+
+    for name in [*ids, *api["components"]["schemas"]]:
+        console.go(f"/routes/{name}")
+        expect(page).to_have_title(f"{name} · Parley")
+        shown = page.locator(".view").inner_text()
+        assert "undefined" not in shown and "no such route" not in shown, name
+    console.go("/routes/node.health")
+    page.reload()
+    console.sees("It needs no token.")
+    console.go("/routes/constructor")
+    console.sees("There is no such route")
 
 
 def test_attachments_and_owners(closed_cluster: Cluster, new_console: Opener) -> None:

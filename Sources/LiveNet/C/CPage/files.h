@@ -80,14 +80,23 @@ END
 BEGIN("/clients/console/restrictions.js")
 #embed "../../../../clients/console/restrictions.js"
 END
+BEGIN("/clients/console/routes.js")
+#embed "../../../../clients/console/routes.js"
+END
 BEGIN("/clients/console/schedules.js")
 #embed "../../../../clients/console/schedules.js"
+END
+BEGIN("/clients/console/schemas.js")
+#embed "../../../../clients/console/schemas.js"
 END
 BEGIN("/clients/console/sources.js")
 #embed "../../../../clients/console/sources.js"
 END
 BEGIN("/clients/console/topology.js")
 #embed "../../../../clients/console/topology.js"
+END
+BEGIN("/clients/console/yaml.js")
+#embed "../../../../clients/console/yaml.js"
 END
 BEGIN("/clients/javascript/acks.js")
 #embed "../../../../clients/javascript/acks.js"
