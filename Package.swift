@@ -1,9 +1,26 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// What a debug build optimizes (decision 0001).
+// These were tried, and rejected:
+// - `-Osize`, `-disable-type-layout`, switching off optimizer passes, skipping verification, and
+//   one LLVM module for each Swift module: they hardly shorten the build, and some slow down the
+//   seeds.
+// - `-Ounchecked` removes preconditions.
+// - `-enable-cmo-everything` nearly doubles the build, which then fails with duplicate symbols.
+// - Without cross-module optimization, unspecialized generics make a step ten times as slow.
+// - Leaving cold code unoptimized: it is 8% of the pure modules, and spread over all of them.
+// - Profile-guided optimization saves 2% of a node's CPU time, doubles the build, and produces
+//   other code each time.
+// - With ThinLTO and Swift 6.3.1, the portable node crashes at its start: the generated code uses
+//   the register for thrown errors as a pointer.
+// - mimalloc and jemalloc save at most 3% of the CPU time.
+// - Leaving long tests out of the quick build with `#if`: `make try` could not run them, and
+//   `make test` would not notice when one does not compile.
+
+/// What a debug build optimizes (docs/internals/Design.md#builds).
 enum DebugBuild {
-    /// The pure modules, so that plain `swift test` can run thousands of seeds.
+    /// The pure modules, so that plain `swift test` can run thousands of seeds. Without
+    /// optimization, the simulator is about 50 times slower.
     case optimized
     /// The low layers: the kernel, Raft, the log and the simulator's engine. For `make up` and `make test`.
     case quick
@@ -145,7 +162,6 @@ func c(_ name: String, _ path: String, uses: String = "", links: [String] = []) 
         linkerSettings: links.map { .linkedLibrary($0) })
 }
 
-// The comment above each module goes into docs/reference/Modules.md.
 // swift-format-ignore
 var modules: [Target] = [
     // `Machine`, time, IDs, binary encoding, the JSON writer, collections.

@@ -6,7 +6,30 @@
 ///
 /// ## Function
 /// Each step gets the state and the status of the log and the peers, and knows nothing else of the
-/// node. Queries answer as of the last step.
+/// node. It moves the state's blocks, but never changes their content. Queries answer as of the
+/// last step. Outside a step, the node only counts the bytes of the log, and pins blocks.
+///
+/// After a step, `NodeBase.stepStorage` gives `condition` to Raft, and performs the effects in
+/// order. An effect may step Raft, whose effects may step storage again. That inner step must not
+/// step Raft.
+///
+/// ## Parts
+/// A part changes its own fields, and calls the methods of the others. The last column lists the
+/// exceptions.
+///
+/// | Files | Own | Also change |
+/// |---|---|---|
+/// | `BlockEviction` | `eviction`, `writes` | the state: evicts blocks |
+/// | `BlockLoading` | `loads` | the state: loads blocks |
+/// | `BlockServing` | `lookups` | the state: loads blocks |
+/// | `BlockRewrites` | `rewrites` | |
+/// | `BlockScan`, `BlockSurvey` | `scrub`, `survey` | |
+/// | `FileDamage` | `fileDamage` | `damage`: asks for a snapshot |
+/// | `BlockDamage`, `BlockRepair`, `BlockLoss` | `damage` | |
+/// | `BlockExchange`, `BlockFetch` | `fetching`, `condition.isIncomplete` | `writes`, `disk.startedSnapshotBytes` |
+/// | `Stall` | `entryStall`, `condition.stalledAt` | |
+/// | `LocalSnapshots`, `Purge` | `snapshots`, `purge`, `nextPartAt` | `disk.isSnapshotOptional` |
+/// | those in `Disk`, `SnapshotSizing` | `disk` | `nextPartAt` |
 public struct NodeStorage: Equatable, Sendable {
     /// A write to the packs that is not durable yet.
     struct Write: Equatable, Sendable {

@@ -13,6 +13,12 @@
 /// ## Function
 /// Recovery truncates anything after the log that is not the `FillPattern`.
 /// The fill is cut off before the next segment begins, so only the last segment has any.
+///
+/// Filling whole segments in the background would write large batches twice, and each purge would
+/// discard the rest of a segment. Old segments are not reused, because they hold erased data.
+///
+/// With fill, a disk that drops its last write after the sync leaves no trace in the segment. Only
+/// the file `synced` shows that, so it is synced once the log is idle.
 struct LogFill: Equatable, Sendable {
     /// How much is filled at a time; 0 for nothing. See `DiskUsage.logFillBytes`.
     var stepBytes = 0

@@ -1,4 +1,4 @@
-/// Where each `DataBlock` is in the pack files of a data directory (decision 0040).
+/// Where each `DataBlock` is in the pack files of a data directory.
 ///
 /// ## Overview
 /// A pack is a concatenation of blocks. A dead block becomes a hole, and a pack without live blocks

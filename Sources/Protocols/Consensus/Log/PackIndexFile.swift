@@ -8,6 +8,10 @@
 ///         entry, entry, ...
 /// entry = BlockName 16, pack 4, offset 4, index of the last use 8, is replaced 1
 /// ```
+///
+/// If both are lost, recovery refuses the directory, because it would free what may be the last
+/// copies. Searching the packs for checksums would not do: among a million blocks, 32 bits give
+/// false matches.
 package struct PackIndexFile: Sequence, IteratorProtocol, Sendable {
     /// What a file lists, which must be verified unless the file is intact.
     struct Content {

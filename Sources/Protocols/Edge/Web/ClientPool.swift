@@ -16,6 +16,9 @@
 /// ## Function
 /// Every operation takes logarithmic time. An evicted connection is removed from the pool
 /// immediately; the driver must close it.
+///
+/// Refusing whichever client asks next would be simpler, but would let one caller lock out all
+/// others.
 public struct ClientPool: Equatable, Sendable {
     /// A connection that must be closed.
     public struct Eviction: Equatable, Sendable {

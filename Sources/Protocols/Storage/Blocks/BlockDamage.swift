@@ -1,4 +1,4 @@
-/// The blocks of its state that a node cannot read from its packs (decision 0040).
+/// The blocks of its state that a node cannot read from its packs.
 ///
 /// ```
 /// reported ──► located in the state ──► members are asked ──► written ──► index saved

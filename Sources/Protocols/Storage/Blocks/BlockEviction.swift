@@ -1,4 +1,4 @@
-/// The sweep that moves cold blocks from memory to packs (decision 0040).
+/// The sweep that moves cold blocks from memory to packs (docs/internals/Storage.md#packs).
 struct BlockEviction: Equatable, Sendable {
     /// One pass of the sweep over all blocks. Sizes are in bytes.
     struct Lap: Equatable, Sendable {

@@ -5,6 +5,9 @@
 ///                  |<------------------------ bytes -------------------------->|
 ///                                             |<------------ room ------------>|
 /// ```
+///
+/// A member does not pass on the budget of one that is absent, because that would be lost when all
+/// the others restart. The log has it instead; see `DiskRecords.swift`.
 public struct DiskBudget: Equatable, Sendable {
     /// The size of the file system.
     var capacity: Int

@@ -11,7 +11,7 @@
 /// ## Function
 /// Hosts with empty directories form the cluster once *all* of them have met; from then on, a
 /// majority suffices. The first entry lists their directories, so that a host that has lost its
-/// files is not mistaken for the one that voted and acknowledged (decision 0003).
+/// files is not mistaken for the one that voted and acknowledged.
 public struct Replicated<State: StateMachine>: HostMachine {
     public typealias Message = ReplicationMessage
     public typealias Request = State.Command

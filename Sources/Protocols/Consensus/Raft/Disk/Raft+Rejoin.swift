@@ -1,4 +1,5 @@
-/// What Raft knows about a state machine that lacks some of its data (decision 0045).
+/// What Raft knows about a state machine that lacks some of its data
+/// (docs/internals/Storage.md#a-member-that-lacks-blocks).
 ///
 /// The log, the term and the vote are intact in both cases, so Raft's safety depends on neither.
 package struct StateCondition: Equatable, Sendable {

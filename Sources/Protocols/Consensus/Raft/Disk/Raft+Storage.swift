@@ -1,4 +1,7 @@
-/// The state of a Raft node that keeps old entries and snapshots only on disk (decision 0006).
+/// The state of a Raft node that keeps old entries and snapshots only on disk.
+///
+/// Reads are not steps of Raft, or each state of a follower's progress would need a second one that
+/// waits for the disk. The driver completes the messages instead.
 package struct RaftStorage: Equatable, Sendable {
     /// The size of the log's in-memory tail, and of the chunks that may wait for the disk.
     let limit: Int

@@ -6,6 +6,9 @@
 ///
 /// ## Function
 /// `finish` takes time linear in the state, so a node calls it on another thread.
+///
+/// A new snapshot would not do either: it needs disk space, and still has the removed jobs of
+/// blocks and the stored answers.
 package struct BackupPlan: Sendable {
     private var state: ReplicatedState
     package var source: BackupSource

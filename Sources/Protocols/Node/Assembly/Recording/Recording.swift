@@ -16,6 +16,9 @@
 /// Blocks are numbered across all parts, which reveals a missing or foreign part. A part that ends
 /// inside a block was truncated by a crash and is valid up to there. A complete block that fails
 /// verification is corruption.
+///
+/// A recording begins at boot and stops at its limit. A ring buffer would need a copy of the whole
+/// node to start from, including the private state of all its parts.
 public enum Recording {
     /// The format version. The configuration and the events have separate versions.
     public static let version: UInt8 = 1
