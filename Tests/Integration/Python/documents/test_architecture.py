@@ -40,7 +40,7 @@ def bare_names() -> set[str]:
 
 def exists(name: str) -> bool:
     if name.endswith(".swift"):
-        return any(str(file).endswith(f"/{name}") for file in FILES)
+        return (ROOT / name).exists() or any(str(file).endswith(f"/{name}") for file in FILES)
     owner, _, member = name.partition(".")
     if member and owner[0].isupper():
         return set(member.split(".")) <= members().get(owner, set())
@@ -52,7 +52,7 @@ def missing(text: str) -> list[str]:
     return [name for name in names if not exists(name)]
 
 
-@pytest.mark.parametrize("page", ["Architecture.md", "Storage.md"])
+@pytest.mark.parametrize("page", ["Architecture.md", "Design.md", "Storage.md"])
 def test_a_page_names_only_what_exists(page: str) -> None:
     assert missing((ROOT / "docs/internals" / page).read_text()) == []
 
