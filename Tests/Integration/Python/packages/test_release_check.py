@@ -60,12 +60,12 @@ class Repository:
     def plan(self, name: str, commands: str) -> None:
         (self.state / name).write_text(commands)
 
-    def check(self, rows: str = "", code: int = 0, **settings: str) -> list[str]:
+    def check(self, rows: str = "", code: int = 0, *words: str, **settings: str) -> list[str]:
         """Returns the calls of this run, and keeps its output and table."""
         self.plan("calls", "")
         path = f"{self.state}:{os.environ['PATH']}"
         done = subprocess.run(
-            ["env", "--default-signal=INT", self.path / "scripts/release/release-check"],
+            ["env", "--default-signal=INT", self.path / "scripts/release/release-check", *words],
             env={"PATH": path, "STATE": str(self.state), "ROWS": rows} | settings,
             capture_output=True,
             text=True,
@@ -243,3 +243,16 @@ def test_no_row_uses_the_programs_of_a_failed_build(repository: Repository) -> N
 def test_a_mistyped_row_runs_nothing(repository: Repository) -> None:
     assert repository.check("deb,dokcer", code=1) == []
     assert "there is no row 'dokcer'. The rows are: test " in repository.output
+
+
+@pytest.mark.parametrize("words", ["deb", "--rows=deb", "ROWS=deb", "--help deb"])
+def test_an_unknown_argument_runs_nothing(repository: Repository, words: str) -> None:
+    assert repository.check("", 2, *words.split()) == []
+    assert f"unknown argument '{words}'" in repository.output
+    assert not (repository.path / ".release-check").exists()
+
+
+def test_the_help_runs_nothing_and_says_how_to_continue(repository: Repository) -> None:
+    assert repository.check("", 0, "--help") == []
+    assert repository.output.startswith("usage: ")
+    assert "To continue after Ctrl-C" in repository.output
