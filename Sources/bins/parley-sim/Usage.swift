@@ -10,6 +10,8 @@ enum Usage {
           replay SEED         rerun one seed, optionally with a trace or an HTML report
           shrink SEED         reduce a failing seed to a minimal scenario
           run-scenario FILE   run scenario files
+          checkers            list the checkers, and the promise that each checks
+          subjects            list the subjects that seeds can have
           branch              try many futures from the rare moments of a run
           fuzz                feed unusual input to single components
           costs               measure the latency and costs of fixed runs without faults
@@ -62,6 +64,19 @@ enum Usage {
         With --recording, replays the inputs of a node that ran with RECORD=DIR, and prints MATCH
         or the first event that diverges. --until stops after that many events and prints the
         node's state.
+        """
+
+    static let checkers = """
+        usage: parley-sim checkers
+
+        Lists the checkers, and the promise that each checks. A failure names one of them.
+        """
+
+    static let subjects = """
+        usage: parley-sim subjects
+
+        Lists the subjects, and the mixes that have them. A seed has one subject that says what its
+        clients do, and one or two that say what goes wrong. 'run --subject NAME' selects seeds.
         """
 
     static let killMatrix = """
@@ -119,7 +134,7 @@ enum Usage {
 
           --out FILE        output file (default seed-N.scenario)
           --keep 'mark X'   preserve this instead of the failure; accepts any 'expect' clause of
-                            a scenario (docs/internals/Scenarios.md)
+                            a scenario (Tests/Simulation/Scenarios/README.md)
           --limit RUNS      maximum number of runs (default 5000)
           --tries SEEDS     other seeds to try for each step (default 4)
           --jobs N          parallel jobs (default: one per core)
@@ -130,7 +145,8 @@ enum Usage {
     static let runScenario = """
         usage: parley-sim run-scenario FILE... [options]
 
-        Runs scenarios (docs/internals/Scenarios.md), prints what happened, and checks their expectations.
+        Runs scenarios, prints what happened, and checks their expectations.
+        Tests/Simulation/Scenarios/README.md describes the syntax.
 
         \(trace)
           --report FILE     write an HTML report of the run

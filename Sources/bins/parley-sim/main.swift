@@ -16,6 +16,8 @@ let parleySim = Program(
         },
         .init("shrink", Usage.shrink) { try ShrinkCommand(&$0).run() },
         .init("run-scenario", Usage.runScenario) { try ScenarioCommand(&$0).run() },
+        .init("checkers", Usage.checkers) { try ListCommands.printCheckers(&$0) },
+        .init("subjects", Usage.subjects) { try ListCommands.printSubjects(&$0) },
         .init("branch", Usage.branch) { try BranchCommand(&$0).run() },
         .init("fuzz", FuzzCommand.usage) { try FuzzCommand(&$0).perform() },
         .init("costs", CostsCommand.usage) { try CostsCommand(&$0).run() },

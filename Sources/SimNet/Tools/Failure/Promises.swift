@@ -1,4 +1,4 @@
-/// What each checker promises, in the words of its documentation.
+/// What each checker promises.
 package enum Promises {
     /// Nil for a name that no checker reports.
     package static func sentence(of checker: String) -> String? {

@@ -54,7 +54,7 @@ func printShrinkCommand(_ seed: UInt64, _ settings: RunSettings) {
         print("To reduce it to a minimal failing run:")
         print("  \(program) shrink \(seed)\(settings.options)")
     }
-    print("The options and the trace are explained in docs/internals/Simulation.md#read-a-failure.")
+    print("The options and the trace are explained in docs/Simulation.md#read-a-failure.")
 }
 
 /// Prints how many seeds passed or failed, and explains the first failure.
