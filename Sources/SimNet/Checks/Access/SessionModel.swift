@@ -4,6 +4,8 @@
 ///   `AccessChecker` judges each request by the token that the client had presented before it.
 /// - Every other message gets its own answer, in order, once the earlier ones have reached the node.
 /// - After too many messages without a valid token, nothing has any effect.
+///
+/// It applies to runs with `bytes`. In the others, requests and tokens reach the node as values.
 package struct SessionModel: Sendable {
     /// A client's message.
     package enum Message: Sendable {

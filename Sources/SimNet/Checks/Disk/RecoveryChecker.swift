@@ -5,6 +5,11 @@
 /// The checker knows what the operator has done to each data directory. From a node it takes only the
 /// ID of its cluster, as a label: two histories under one label fail the checkers of Raft, and two
 /// labels need the operator's permission. Hosts are numbered from 0.
+///
+/// All checkers judge a run's first cluster, to which a replaced directory is a node that never
+/// returns. The clients' histories end when another cluster is founded. Each later cluster has only
+/// its own checkers of Raft, `state-agreement`, `fresh-reads` and `restored`, because the reference
+/// model would need the log from its first entry.
 package struct RecoveryChecker: Checker {
     package static let name = "recovery"
     /// How many foundings, members and answers were judged.

@@ -3,6 +3,15 @@
 /// Parley does not promise where an entry runs out of work, or which jobs share a block. The model
 /// takes only those decisions from the witness, and computes all results itself. `RestoreChecker`
 /// often replaces its state by one that is restored from a snapshot.
+///
+/// The model fails the run unless a decision is permitted:
+/// - An entry leaves work to a later one only once it has reached `work-per-entry`.
+/// - It ends fewer waits of a session than a slice allows only if it has passed a lock or a job to
+///   another client.
+/// - A `receive` gets fewer jobs than are ready only if they can be in too many blocks.
+/// - Jobs are lost only if the entry gives up their block.
+/// - A call's slot is unknown only if a slot is old enough to expire, or the calls so far could
+///   have filled the table. The model forgets nothing, so it objects to any second execution.
 struct Witness: Sendable {
     var state: ReplicatedState
     /// Whether any job was ever sealed into a block.

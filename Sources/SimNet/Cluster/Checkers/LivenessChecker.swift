@@ -2,6 +2,12 @@
 ///
 /// This is the list of what that majority must finish, and of all excuses for not finishing it. It
 /// judges a copy of the world; `ProgressChecker` decides whether the list shrinks fast enough.
+///
+/// Some obligations also have a rule without time, which other checkers apply during the run:
+/// - A node keeps no client waiting whom the log has answered.
+/// - A node without pending commands owes no revocation of a lock or job that nobody has received.
+/// - A node has a deadline for the next expiry, and a leader acts on it.
+/// - A node without pending notices has no live inbox that is out of date.
 struct LivenessChecker {
     static let name = "liveness"
 

@@ -1,6 +1,8 @@
 /// A member leaves only when no data depends on it. It reports as `MembershipChecker`.
 ///
 /// It remembers when faults have destroyed copies, and since when members have been leaving.
+/// Data may leave with a member only if the operator has accepted the loss, if a fault has struck
+/// after the others began to verify, or if the member was down and the leader knew of no such data.
 struct RemovalChecker: Sendable {
     /// When a leader first made each member a learner again.
     private var demotedAt = SortedMap<NodeID, Int64>()

@@ -1,6 +1,7 @@
 /// The latency and the costs of fixed runs without faults, on three nodes with production's limits.
 ///
-/// No seed is judged by these, because it draws its limits and faults.
+/// No seed is judged by these, because it draws its limits and faults. The latency is the mean of
+/// the requests that do not ask to wait. Refusals are the errors after which a client would retry.
 package struct CostTable {
     /// Each run's name, and its lines of a scenario.
     private static let runs: [(name: String, settings: String)] = [

@@ -2,9 +2,9 @@
 /// result.
 ///
 /// ## Overview
-/// `Scenario.parse` reads a scenario from text, and `text` prints it again. docs/internals/Scenarios.md
-/// describes the syntax. The defaults are calm: there are no faults besides those that the scenario
-/// lists.
+/// `Scenario.parse` reads a scenario from text, and `text` prints it again.
+/// Tests/Simulation/Scenarios/README.md describes the syntax. The defaults are calm: there are no
+/// faults besides those that the scenario lists.
 public struct Scenario: Equatable, Sendable {
     /// What should be true when the run is over.
     public enum Expectation: Equatable, Sendable {

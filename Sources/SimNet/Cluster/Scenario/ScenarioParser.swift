@@ -1,7 +1,7 @@
 // Reads the text of a scenario: its header, options, planned faults and expectations.
 
 extension Scenario {
-    /// Parses a scenario; docs/internals/Scenarios.md describes the syntax.
+    /// Parses a scenario; Tests/Simulation/Scenarios/README.md describes the syntax.
     public static func parse(_ text: String) throws(ScenarioError) -> Scenario {
         try parse(text, startingFrom: Scenario())
     }

@@ -1,4 +1,4 @@
-// Prints scenarios; docs/internals/Scenarios.md describes the syntax.
+// Prints scenarios; Tests/Simulation/Scenarios/README.md describes the syntax.
 extension Scenario {
     /// The scenario's text, which `parse` reads again.
     public var text: String { lines.joined(separator: "\n") + "\n" }

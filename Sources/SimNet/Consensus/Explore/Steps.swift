@@ -4,7 +4,7 @@
 /// ## Overview
 /// A search writes its shortest counterexample in this form. Unlike a `Scenario`, it has neither
 /// randomness nor a clock: only the listed steps happen. `Steps.parse` and `text` are inverses.
-/// docs/reference/Simulator.md describes the syntax.
+/// Tests/Simulation/Scenarios/README.md describes the syntax.
 public struct Steps: Equatable, Sendable {
     /// The expected result after all steps.
     public enum Expectation: Equatable, Sendable {

@@ -13,7 +13,7 @@ extension Steps {
         return false
     }
 
-    /// Parses a scenario of steps; docs/reference/Simulator.md describes the syntax.
+    /// Parses a scenario of steps; Tests/Simulation/Scenarios/README.md describes the syntax.
     public static func parse(_ text: String) throws(ScenarioError) -> Steps {
         var steps: Steps?
         var comments: [String] = []

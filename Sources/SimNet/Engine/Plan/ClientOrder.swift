@@ -36,7 +36,7 @@ public enum ClientOrder: Equatable, Sendable {
 
 /// An order for a raw client, which does nothing of its own accord.
 public enum RawOrder: Equatable, Sendable {
-    /// Send any request. docs/internals/Scenarios.md describes the notation.
+    /// Send any request. Tests/Simulation/Scenarios/README.md describes the notation.
     case send(String)
     /// Send the last request to a service again, unless it was answered or could execute twice.
     case retry

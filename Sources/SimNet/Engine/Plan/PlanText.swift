@@ -1,4 +1,4 @@
-// Prints planned faults; docs/internals/Scenarios.md describes the syntax.
+// Prints planned faults; Tests/Simulation/Scenarios/README.md describes the syntax.
 extension PlannedFault {
     /// The fault's line in a scenario.
     package var text: String {

@@ -11,7 +11,7 @@ public struct EntryChoices: Sendable {
     public var hasChangedMembersInVain = false
     private var stopPointCount = 0
 
-    /// An answer ends once its jobs are in this many blocks (decision 0040).
+    /// An answer ends once its jobs are in this many blocks.
     public static let blocksPerAnswer = 17
 
     public init() {}

@@ -39,6 +39,9 @@ package struct TraceFilter: Sendable {
 }
 
 /// An event or an effect in a trace.
+///
+/// A service's command of more than 4 KiB shows only its name and size. An outcome is missing if
+/// the node's session did not keep it until the end of the step.
 struct TraceLine {
     let line: String
     /// The first words after the time and the source, or after the arrow.

@@ -1,5 +1,5 @@
 /// Lets callers fill the pools of a closed `SingleNode`, and expects each refusal exactly where
-/// docs/operating/Isolation.md puts it.
+/// docs/operating/Capacity.md puts it.
 struct PoolFuzzer {
     /// What one caller has added to a pool under one name.
     private struct Charge {

@@ -1,5 +1,5 @@
 /// Lets a greedy caller send a burst of expensive requests to a closed `SingleNode`. A modest caller
-/// must be served within the bounds of docs/operating/Isolation.md.
+/// must be served within the bounds of docs/operating/Capacity.md.
 struct WorkFuzzer {
     private var prng: Prng
     private var host: SingleNode

@@ -1,4 +1,4 @@
-// Sources, as in "Jobs from rooms" of docs/building/Queues.md.
+// Sources, as in docs/building/Sources.md.
 extension QueueModel {
     package struct Source: Sendable {
         var progress: JobSource
