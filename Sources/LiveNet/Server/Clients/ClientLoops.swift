@@ -8,6 +8,10 @@ import Synchronization
 ///
 /// A new connection goes to the loop with the fewest connections. Its ID identifies the loop:
 /// `slot` modulo the number of loops.
+///
+/// Messages between the threads can cross. The node may answer a client that has just disconnected,
+/// and a lock in that answer stays held until its lease expires. The simulator's fault `lateBatch`
+/// tests this.
 final class ClientLoops {
     private final class Link {
         let clients: ClientLoop

@@ -9,6 +9,10 @@
 ///
 /// One voter closes the cluster, but it takes all voters to reopen it. So neither a lost setting nor
 /// a stray one opens another node.
+///
+/// A node without `ACCESS` disconnects its clients when it learns that the cluster is closed, and
+/// exits if it has no `CLUSTER_KEY`. Until it has caught up after a start, it cannot know its mode,
+/// so it answers 503 to the addresses and pages that an open node would refuse.
 package struct AccessRecord: Equatable, Sendable {
     package private(set) var isClosed = false
     /// The nodes that run with `open` or `watch` while the cluster is closed, ascending.

@@ -1,5 +1,8 @@
 /// Checks a client's token and permissions, and ends its waits once the token is no longer valid.
 /// The checks only read. `endWaits` ends the client's watch and fails its waiting commands.
+///
+/// When a token ends, its WebSockets are closed and its transfers aborted. A lock or job that one
+/// of its waits was about to get is released. Other requests that were already admitted complete.
 extension NodeBase {
     /// True if the token of an open connection has expired or was revoked since its request was admitted.
     public func hasLostAccess(_ connection: ConnectionID) -> Bool {

@@ -33,7 +33,7 @@ package struct JobWork {
 }
 
 /// The room that only `JobWork` may use, so that workers can drain a cluster that producers have
-/// filled (decision 0048).
+/// filled.
 ///
 /// ```
 /// | anybody              | reserve, with tokens | headroom |
@@ -42,6 +42,18 @@ package struct JobWork {
 ///
 /// A destination may hold a quarter of what is free, and a caller half. So results that are kept for
 /// a day stop their own queue, and leave room for the others.
+///
+/// Admitting batches by their net growth would not be enough: producers take whatever a finished
+/// job frees, and a handler may write before it acknowledges. A worker that gets no room retries,
+/// because a request that waited at the node would hold its result when memory is short.
+///
+/// The shares are by destination, because the log does not name the queue that a job came from.
+/// They are derived from the log and not stored, so a restart forgets them. In memory, the headroom
+/// lies above `STATE_LIMIT`. A disk cannot be exceeded, so there it lowers the producers' limit.
+///
+/// A `JobLease` counts even if its job has left the queue, because Celery acknowledges a task as it
+/// starts. So only its share stops a caller who lies. A lease that was lost does not count, nor
+/// does one of a queue that the token may not write.
 struct Headroom: Equatable, Sendable {
     /// Sizes of the state. They fall as packs fill a disk, and may be negative.
     struct Bounds {

@@ -1,4 +1,8 @@
 /// The requests that wait because they would change too many stored blocks.
+///
+/// The old copy of a changed block keeps its disk space until the next snapshot, and erasing one
+/// user can rewrite a whole history. Pacing such changes leaves memory and disk space for other
+/// writes.
 struct RewriteQueue: Equatable, Sendable {
     struct Delayed: Equatable, Sendable {
         let item: WorkBudgets.Delayed

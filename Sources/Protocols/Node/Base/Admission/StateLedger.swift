@@ -8,6 +8,9 @@
 /// Each node builds its own ledger from the entries it applies, so a caller is counted once however
 /// many nodes it uses. Below four fifths of the limit the ledger is empty and costs nothing. It is
 /// not part of snapshots: after a restart, callers get a new share of the remaining reserve.
+///
+/// An owner in each message and value would cost memory even in clusters that never fill up. Totals
+/// without keys would never credit a sender for the jobs that workers remove.
 package struct StateLedger: Equatable, Sendable {
     struct Holdings: Equatable, Sendable {
         var bytes = 0

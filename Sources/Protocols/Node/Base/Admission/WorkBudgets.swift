@@ -7,6 +7,9 @@
 /// nobody else needs the node                      without limit
 /// all callers take less than half of its time     up to that half
 /// ```
+///
+/// A fixed share would throttle a backend on an idle node. Work in flight is limited too, because a
+/// burst would fill the log before it is charged.
 package struct WorkBudgets: Equatable, Sendable {
     package struct Delayed: Equatable, Sendable {
         package let request: ClientRequest

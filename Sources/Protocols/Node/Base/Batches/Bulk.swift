@@ -9,6 +9,10 @@
 /// log entry          stateFull · ack · stateFull
 /// answer             stateFull · acknowledged · stateFull
 /// ```
+///
+/// The refusals go through the log, so the node keeps nothing about a pending bulk but its request.
+/// Each operation has its own idempotency key, so that a library can retry or cancel one call
+/// without the others. Each also counts toward rate limits, or bulks would defeat them.
 public struct Bulk: Wire {
     /// An operation or its answer, or the error that replaces both.
     public enum Item: Wire {

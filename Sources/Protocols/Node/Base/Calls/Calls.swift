@@ -24,6 +24,9 @@
 /// a fixed share of memory outside the state's limit, or less if a member's disk is small. When that
 /// is used up, a caller who holds more than a sixteenth of it loses its oldest slots, and only its
 /// own horizon moves. Without such a caller, the oldest slots of all are forgotten.
+///
+/// The answers of requests that wait are not stored: a grant is revoked when its connection closes,
+/// which would be unsafe once a retry can have fetched it.
 public struct Calls: Service {
     /// What a call means for its request.
     enum Verdict {

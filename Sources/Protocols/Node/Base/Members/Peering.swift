@@ -6,11 +6,11 @@
 /// has a hello from *every* configured member. If all are empty, they bootstrap the cluster. If one
 /// already belongs to a cluster, the node either finds its own incarnation among the founders and
 /// continues with them, or is a newcomer. A node whose ID belongs to another incarnation is
-/// assigned a new ID (decision 0003).
+/// assigned a new ID.
 ///
 /// A restored directory waits in the same way. It names its founders, which must have the same
 /// state, and all other configured members must be empty. It never becomes a newcomer, because that
-/// would discard its data (decision 0054).
+/// would discard its data (docs/internals/Design.md#restoring).
 package struct Peering: Equatable, Sendable {
     /// The result of a hello.
     enum Verdict: Equatable, Sendable {

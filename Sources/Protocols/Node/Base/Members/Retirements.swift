@@ -22,7 +22,7 @@ public struct RetirementReport: Wire {
 }
 
 /// Follows the members that are *retiring*: learners that are marked for removal, and remain sources
-/// for repairs (decision 0051).
+/// for repairs (docs/internals/Design.md#membership).
 ///
 /// ```
 /// 1 2 3 ──► 1 2, learner 3 ──► 1 and 2 verify their copies, and fetch what 3 has ──► 1 2
@@ -30,6 +30,10 @@ public struct RetirementReport: Wire {
 ///
 /// None of this is stored. A voter that restarts verifies again, and each repeats its reports, so
 /// that a new leader gets them too.
+///
+/// The cluster does this, and not `parley cluster remove`, so that it also covers the HTTP route
+/// and outlasts an interrupted command. A voter that is down can supply nothing, so it is dropped
+/// at once, unless the leader knows of data that only it may have.
 package struct Retirements: Equatable, Sendable {
     private enum Verification: Equatable, Sendable {
         /// It must begin after the member has retired, so an earlier one does not count.

@@ -13,6 +13,9 @@
 /// ```
 ///
 /// A leader is never behind, so overload cannot make all nodes unready.
+///
+/// The distance to the leader's commit index would not tell either, because that news is as late as
+/// the entries. The refusals let proxies and libraries fail over, since neither polls `/ready`.
 package struct LagMonitor: Equatable, Sendable {
     /// The node is not ready.
     package private(set) var isBehind = false

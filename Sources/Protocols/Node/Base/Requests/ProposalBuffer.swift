@@ -20,6 +20,10 @@ package struct EntryClaims: Equatable, Sendable {
 ///
 /// A node asks for that tick at once, so the entry holds what the driver has delivered in one
 /// iteration of its loop, and no command waits for others to arrive.
+///
+/// Merging on the leader would still forward each command in a message of its own. Not all commands
+/// can share, because the index of an entry identifies sessions and rooms, and some answers
+/// describe the state right after their command.
 package struct ProposalBuffer: Equatable, Sendable {
     /// A larger command gains nothing from sharing, and would be copied once more.
     static let maxCommandBytes = 4 << 10

@@ -47,6 +47,11 @@ package struct ElectionClocks: Wire {
 /// ```
 ///
 /// An origin that is too late only makes things end late, so every doubt moves it forward.
+///
+/// A leader's first entry has the clocks of its voters and not the result, because a new leader may
+/// not have applied its log yet. All reads and commands of the term follow that entry, so nothing
+/// is written before the downtime is counted. For the same reason, a clock that arrives after the
+/// election is ignored. A periodic entry with the time would keep an idle cluster writing.
 package struct ClockOrigins: Equatable, Sendable {
     package private(set) var origins = SortedMap<NodeID, WallTime>()
 

@@ -1,4 +1,4 @@
-// Counts the time in which cluster time stood still (decision 0055).
+// Counts the time in which cluster time stood still (docs/internals/Design.md#time).
 
 // Changes `services.downtime` and `clockOrigins`, and has the services hide or expire what has
 // ended by calendar time.
