@@ -5,6 +5,7 @@ export const version: string;
 /**
  * Stored values are JSON. Give a type argument, as in `cache.get<User>(key)`, to narrow it.
  * An integer beyond `Number.MAX_SAFE_INTEGER` is a `bigint`, also as the sum of `cache.increment`.
+ * A number with a fraction or an exponent is read as a double, which keeps about 16 digits.
  */
 // deno-lint-ignore no-explicit-any
 export type Json = any;
@@ -87,7 +88,10 @@ export class Parley {
   /** Calls any route. Returns the decoded JSON, or else a `Uint8Array` (empty for a 304). */
   call<T = Json>(id: string, name?: string, options?: RouteOptions): Promise<T>;
   call<T = Json>(id: string, options: RouteOptions): Promise<T>;
-  /** Creates an operation for `batch` or `commit`. Nothing is sent. */
+  /**
+   * Creates an operation for `batch` or `commit`. Nothing is sent. To store bytes, use
+   * `operation("cache.set_bytes", key, { body: bytes })`.
+   */
   operation(id: string, name?: string, parameters?: RouteParameters): Operation;
   /** Applies all operations or none, and returns their results. */
   batch(operations: readonly Operation[], options?: CallOptions): Promise<Json[]>;
@@ -259,7 +263,9 @@ export interface Cache {
   ): Promise<number>;
   /**
    * Returns the value. On a miss, returns the result of `loader`, and tries to store it unless
-   * the key has changed meanwhile. Calls that overlap share one result, also a failure.
+   * the key has changed meanwhile. Calls that overlap share one result, also a failure. An abort
+   * ends only that caller's wait. If the loader fails after its own caller has aborted, the next
+   * caller's loader runs.
    */
   load<T>(
     key: string,

@@ -90,6 +90,10 @@ def parley_node(
     """A real, empty node for one test, for Celery and for every client, whatever its address.
 
     The program is PARLEY_NODE_PROGRAM, or else `parley-node` in the Python environment or in PATH.
+
+    The workers and rooms that a test starts end with it. A worker that was started before stays on
+    its cluster, and sending to a room that was joined before raises `ParleyError`. A `parley://`
+    URL of Celery keeps its path and options. If the test fails, pytest shows the node's log.
     """
     from parley._client import Redirection
 

@@ -109,7 +109,10 @@ class AsyncJob(BaseJob):
                 yield message
 
     async def progress(self, value: object) -> None:
-        """Stores up to 4 KiB of JSON for lookups, or raises `LeaseLost`."""
+        """Stores up to 4 KiB of JSON for lookups, or raises `LeaseLost`.
+
+        If the cluster is unreachable, this only logs that, so that an outage does not fail the job.
+        """
         await self._delivery.cluster.run_async(
             self._delivery.report_progress, self._core.value(value)
         )
@@ -161,7 +164,12 @@ class AsyncParley(BaseClient):
         body: object = None,
         **parameters: Parameter,
     ) -> Any:
-        """Calls any route of /openapi.yaml. Returns the decoded JSON, or bytes for other types."""
+        """Calls any route of /openapi.yaml. Returns the decoded JSON, or bytes for other types.
+
+        `name` is the lock, queue or key in the path. Further parts of the path are `id`, `key`,
+        `sequence_number` and `user`. Write the header `If-Match` as `if_match`, or pass `version`.
+        An upload that you begin with `call` is not deleted if you cancel.
+        """
         body, parameters = self._core.body(body), traced_parameters(operation_id, parameters)
         with Grants(self._cluster) as grants:
             return await _calls.call(
@@ -435,6 +443,9 @@ class AsyncParley(BaseClient):
         """Writes an image of any size to a path or a binary stream. `progress` gets (done, total).
 
         A path is only created or replaced once the download is complete. A stream stays open.
+
+        A stream keeps what was written before a failure. A new file gets the permissions of the one
+        that it replaces, and a symbolic link is followed.
         """
         cluster = self._cluster
         download = _downloads.Download(cluster, image_id)
@@ -448,7 +459,10 @@ class AsyncParley(BaseClient):
     async def images(
         self, owner: str | None = None, *, room: str | None = None
     ) -> AsyncIterator[ImageInfo]:
-        """Iterates over the images and unfinished uploads of an owner ("web/ann") or a room ID."""
+        """Iterates over the images and unfinished uploads of an owner ("web/ann") or a room ID.
+
+        One of the two is required, so that a missing value cannot select everybody's images.
+        """
         after = None
         while True:
             images, after = await self._cluster.run_async(

@@ -87,7 +87,11 @@ class AsyncChat:
     async def badge_counts(
         self, users: Iterable[str], *, prefix: str | None = None
     ) -> dict[str, int]:
-        """Returns each user's total `badge_count` over the rooms of their live inbox."""
+        """Returns each user's total `badge_count` over the rooms of their live inbox.
+
+        It reads up to 256 users in one request, to which the client's `timeout` applies. If the
+        token may not read one of them, the whole call fails.
+        """
         cluster = self._core.cluster
         return await cluster.run_async(badge_counts, cluster, badge_reads(users, prefix))
 
@@ -128,6 +132,9 @@ class AsyncChat:
         """Sends a message without joining, and returns its sequence number.
 
         Repeating a `client_message_id` within ten minutes returns the first message's number.
+
+        With other content, such a repetition fails with status 422. In a batch, use
+        `operation("room.publish", room, {"username": user, "content": text})`.
         """
         cluster, data = self._core.cluster, self._core.value(data)
         return await cluster.run_async(
@@ -171,7 +178,10 @@ class AsyncChat:
         return await cluster.run_async(calls.delete, cluster, room, sequence, user)
 
     async def members(self, room: str, user: str | None = None) -> list[str]:
-        """Lists who is in the room now."""
+        """Lists who is in the room now.
+
+        To see who is revoked, read `revoked` in the pages of `call("room.members", room)`.
+        """
         cluster = self._core.cluster
         return await cluster.run_async(calls.members, cluster, room, user)
 
@@ -181,7 +191,10 @@ class AsyncChat:
         return await cluster.run_async(calls.mark_read, cluster, room, user, sequence)
 
     async def users(self, room: str) -> list[str]:
-        """Lists who may use a private room."""
+        """Lists who may use a private room.
+
+        To see who is revoked, read `revoked` in the pages of `call("room.users", room)`.
+        """
         return list(await self.roles(room))
 
     async def roles(self, room: str) -> dict[str, Role]:

@@ -64,7 +64,10 @@ class Cache:
     def set_many(
         self, values: Mapping[str, object], *, ttl: Duration | None = None, evictable: bool = False
     ) -> None:
-        """Writes any number of values. It is not atomic: after an error, some may be written."""
+        """Writes any number of values. It is not atomic: after an error, some may be written.
+
+        The client's `timeout` applies to each 256 keys, and each key counts toward the rate limits.
+        """
         requests = _values.set_requests(values, self._core.body, ttl, evictable)
         cluster = self._core.cluster
         cluster.run(send_all, cluster, requests, _values.parse_version)
@@ -128,11 +131,19 @@ class Cache:
         return cast(T, entry.data)
 
     def watch(self, key: str) -> Watch[Entry | None]:
-        """Yields the entry or None at once, and the latest after each change. Outages delay it."""
+        """Yields the entry or None at once, and the latest after each change. Outages delay it.
+
+        It may skip states. A new lifetime is not a change. It raises only what a retry cannot cure,
+        such as a refused token.
+        """
         return Watch(self._core, _watches.of_value(key))
 
     def watch_prefix(self, prefix: str) -> Watch[dict[str, Entry]]:
-        """Like `watch`, for all entries with a prefix. Raises `Conflict` beyond 10,000 keys."""
+        """Like `watch`, for all entries with a prefix. Raises `Conflict` beyond 10,000 keys.
+
+        It reads only the values that have changed. Its dict shows one instant, unless they change
+        faster than it can read them.
+        """
         return Watch(self._core, _watches.of_values(prefix))
 
 

@@ -1,4 +1,8 @@
-"""Sends independent requests in one `POST /bulk`, and gives each its own outcome."""
+"""Sends independent requests in one `POST /bulk`, and gives each its own outcome.
+
+Only the routes that /openapi.yaml marks with `x-shareable` are combined. Calls that wait, stale
+reads and large bodies are always sent alone.
+"""
 
 import time
 from collections import deque

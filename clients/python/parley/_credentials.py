@@ -1,4 +1,8 @@
-"""Reads tokens and CA certificates."""
+"""Reads tokens and CA certificates.
+
+Both files must be UTF-8, and may have a byte order mark and CRLF. Certificates must be plain PEM,
+neither indented nor damaged. Text around them is ignored.
+"""
 
 import inspect
 import os

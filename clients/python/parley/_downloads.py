@@ -1,4 +1,8 @@
-"""Downloads in ranges, each of which any node can serve. The timeout applies to each range."""
+"""Downloads in ranges, each of which any node can serve. The timeout applies to each range.
+
+Each range must have the ETag of the first. If a proxy ignores `Range`, the whole image is held in
+memory.
+"""
 
 import asyncio
 import contextlib

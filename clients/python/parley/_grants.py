@@ -1,4 +1,15 @@
-"""Gives back the locks and jobs that a call has taken, but that its caller has never received."""
+"""Gives back the locks and jobs that a call has taken, but that its caller has never received.
+
+If the response is lost too, or is several seconds late, these stay taken until their leases expire:
+
+- the jobs of a worker's first request, which does not wait;
+- the jobs or locks of a `call` that waits, of `bulk` and `queue.take`, or of a batch that also
+  makes other changes;
+- a shared lock that another reader has acquired since, for at most 30 seconds.
+
+A proxy may drop the response to a wait that is canceled just as it succeeds. `lock` and `work` wait
+with a provisional lease, so that costs them at most five seconds.
+"""
 
 import asyncio
 import functools

@@ -1,6 +1,11 @@
 """Lets the requests of a job use the headroom of a full cluster, and wait if that is used up.
 
 A request names its job only after a refusal, because it then cannot share a bulk.
+
+A job that waits still counts toward `concurrency`. The request that carries a result also fetches
+the next job, so a worker whose results wait can hold twice that many. While a job with a time limit
+waits, its progress is not stored. The wait ends with `LeaseLost` if the job is lost or canceled. A
+worker that stops returns its waiting jobs after `grace`, and their handlers run again.
 """
 
 import contextlib

@@ -2,6 +2,19 @@
 
 A follower names the leader in its response to a change. That is a name and not an address, so the
 client asks its own nodes for their names. It never contacts an address that it was not given.
+
+Only changes with one of the library's own idempotency keys go there, because they can be repeated
+anywhere after a short timeout. The rest stays at the client's node:
+
+- Reads, WebSockets and images, or the leader would serve them all.
+- Waits, or all waiters would lose their places when the leader fails.
+- Calls with the caller's key. The cluster does not remember a refusal under such a key, so a slow
+  leader would turn it into an unknown outcome.
+- Revocations and changes of rooms. A node checks tokens and signals against its own copy, which
+  could lack the client's own change.
+- `lock`, renewals of leases, and calls whose timeout is below two seconds.
+
+A change that the leader fails or refuses for its rate limit is repeated at the client's node.
 """
 
 import math

@@ -1,4 +1,9 @@
-"""Lets the overlapping calls of `cache.load` for one key share one run of the loader."""
+"""Lets the overlapping calls of `cache.load` for one key share one run of the loader.
+
+With `AsyncParley`, that applies to the calls on one event loop. All callers get the same exception
+object, even one that a signal handler has raised inside the loader. A loader may call `load`
+itself.
+"""
 
 import asyncio
 import copy

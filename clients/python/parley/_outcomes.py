@@ -2,6 +2,8 @@
 
 These functions run on the caller's thread, because they call the caller's code. Whatever that code
 does, the job must still be settled.
+
+A `PermanentError` also counts as part of an exception group, but not as the cause of another error.
 """
 
 import json

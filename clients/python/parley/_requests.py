@@ -422,7 +422,10 @@ def _escaped(text: str) -> str:
 def operation(
     operation_id: str, /, name: str | None = None, body: object = None, **parameters: Parameter
 ) -> Operation:
-    """Creates one step for `batch` or `commit`. It takes the same arguments as `call`."""
+    """Creates one step for `batch` or `commit`. It takes the same arguments as `call`.
+
+    To store bytes, use `operation("cache.set_bytes", key, data)`.
+    """
     return operation_with(None, operation_id, name, body, **parameters)
 
 

@@ -33,6 +33,10 @@ class ParleyCache(BaseCache):
 
     Django creates an instance for each thread or async request, and closes it after each request.
     They all share the clients of their process, which stay open.
+
+    If an evictable value cannot be stored, its older copy is deleted, so an outage takes twice
+    `timeout` to fail such a write. The logger `parley` reports each cause once. A backend that you
+    create yourself has the keys of `default`, and its `clear` raises `ImproperlyConfigured`.
     """
 
     def __init__(self, location: str | Iterable[str] | None, params: Mapping[str, Any]) -> None:

@@ -1,6 +1,28 @@
 """A broker and a result backend for Celery, with the URL schemes `parley` and, for TLS, `parleys`.
 
 An installed library registers them through its entry points. Importing this module does so too.
+
+docs/building/Celery.md is the guide. These are the rarer cases:
+
+- Without entry points, import this module from one that defines tasks, because a spawned process
+  might import only those.
+- `celery report` can parse a list of URLs only if each ends with a slash or a path.
+- Each run of a schedule gets a task ID of its own. A job that is neither a message of Celery nor
+  names a task becomes a dead letter.
+- A task that is rejected without `requeue` is dropped. `Reject(requeue=True)` uses at most one
+  attempt, however often it happens. Tasks that are fetched but never passed to Celery use none.
+- A call can outlast its own `timeout`, because Celery does not apply that to connecting, to
+  declaring a queue, or to the first look at the parents of a chain's result.
+- The backend's errors are also instances of `BackendError`. If `get` reaches its timeout during an
+  outage, it raises Celery's `TimeoutError`.
+- In a full cluster, a task's `apply_async` with a `timeout` raises `Full` instead of waiting. A
+  warm shutdown waits for a task that waits for room. A cold one requeues it if it has `acks_late`,
+  without using an attempt. With another broker, results have no headroom.
+- Tasks and results are limited to 1 MiB, because every node holds them in memory, and a large one
+  delays all others. A longer list of subtasks is stored only when its task ends.
+- If the cluster loses its data, a running sender recreates its bindings. It does not if somebody
+  has since removed a binding of that exchange, because they may be missing on purpose.
+- Celery itself turns off mingle and gossip for brokers that it does not know.
 """
 
 import importlib

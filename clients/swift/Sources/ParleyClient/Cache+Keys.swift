@@ -61,6 +61,7 @@ extension Parley.Cache {
 
     /// All entries whose keys begin with `prefix`. Only those that have changed are fetched, so
     /// they may be read at different times. Throws `conflict` if there are more than 10,000.
+    /// Keys that `String` takes for equal, such as two encodings of é, share one entry.
     public func watchPrefix<Value: Decodable & Sendable>(
         _ prefix: String, as type: Value.Type = JSON.self
     ) -> Parley.Watch<[String: Entry<Value>]> {

@@ -15,7 +15,8 @@ extension Parley {
         public let timestamp: Date
         /// True if messages before this one are missing, or if a restore has started a new epoch.
         public let gap: Bool
-        /// What the sender attached, or `null`.
+        /// What the sender attached, or `null`. What `JSON` cannot represent, such as the number
+        /// 1e999, also arrives as `null`.
         public let data: JSON
         /// 0 until the message is edited or deleted. Of two copies, the higher revision is newer.
         public let revision: Int
