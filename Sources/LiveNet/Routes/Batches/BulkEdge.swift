@@ -11,6 +11,14 @@ import Protocols
 ///
 /// 200 {"responses": [{"status": 200, "body": {...}}, {"status": 404, "body": {...}}]}
 /// ```
+///
+/// An operation gets 400 if it concerns members, revocations, backups, or images other than
+/// deleting one. So does one that sends a signal, creates or deletes a room, reads an inbox, or
+/// lists rooms without `name`. If one operation needs a position, the whole bulk gets 428.
+///
+/// The remaining operations get 503 after about 4 MiB of responses, 50 full pages of lists, badges
+/// of 20,000 rooms, or 256 schedules, and when nearly full disks have no space to split the bulk.
+/// They get 429 once the caller has used up its share of the node's time.
 public enum BulkEdge: ServiceEdge {
     public static var service: UInt8 { Bulk.service }
     public static var name: String { "bulk" }
