@@ -3,6 +3,8 @@
 
 One thread publishes empty tasks for one prefork worker, with Celery's default settings. RabbitMQ
 confirms each message, and its results go to Redis. `make bench-peers PART=celery` runs this.
+
+Celery publishes one task at a time, so the latency of a lone send limits a publisher.
 """
 
 import argparse

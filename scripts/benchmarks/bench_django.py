@@ -2,6 +2,11 @@
 """Measures Django's cache API on Parley, and on a Redis that syncs every write.
 
 One thread alternates between the two in short turns. `make bench-peers PART=django` runs this.
+
+The other side is Django's `RedisCache`. A turn takes 0.1 seconds, and every result is checked
+outside of the measured time. A ratio is Parley's time divided by that of Redis, over all three
+nodes, so less is better. Parley's writes wait for the disks of two nodes. Its responses have about
+2 MiB of values at most, so a `get_many` of 100 large ones takes five requests.
 """
 
 import argparse

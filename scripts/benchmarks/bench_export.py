@@ -33,7 +33,7 @@ from bench_cluster import (
 BYTES = int(float(os.environ.get("GIGABYTES") or 2) * 1e9)
 MESSAGES, ROOMS = BYTES // 2 // 1_000, 100
 GOAL = 150e6
-GUIDE = Path(__file__).parents[2] / "docs/operating/Export.md"
+GUIDE = Path(__file__).parents[2] / "docs/operating/Backups.md"
 #: The name that the guide's commands expect.
 EXPORT = WORK / "everything"
 

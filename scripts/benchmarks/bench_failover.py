@@ -3,6 +3,8 @@
 
 `make bench-node PART=failover` runs this, with the arguments of bench_cluster.py. Each of ROUNDS=15
 has a new cluster. With OTHER_NODE=file, it alternates between the two builds.
+
+One client sends jobs through a follower, before and after the kill. The run fails if one is lost.
 """
 
 import os

@@ -4,6 +4,32 @@
 images.sh starts the servers, runs `measure` once for each contender and round, and then `report`.
 ROWS selects rows by a regular expression for their titles. SCALE=1 multiplies the number of short
 images and the length of the long one.
+
+    Parley   three nodes, with TLS between them. An upload is what the libraries send: a POST with
+             an Idempotency-Key and the first MiB, then PATCH requests of 8 MiB. The row "plain tus
+             upload" sends an empty POST and one PATCH, as other tus clients do
+    Garage   three replicas, with metadata_fsync and data_fsync, and without compression. An upload
+             is one S3 PUT with an unsigned body. Its downloads of 1 MiB mostly wait, so their CPU
+             time is the fairer comparison. `garage` must be in PATH; conda-forge has it
+    nginx    one server with sendfile, which keeps one copy and verifies nothing. An upload is one
+             PUT. The client then syncs the file, so nginx's CPU time lacks the sync
+
+- `WORKLOADS` has the sizes and counts. Several clients are spread over the servers. A single one
+  moves to the next server in each round, so it uses Parley's leader in every third.
+- An upload's CPU time is counted until the servers are idle again, so it includes the third copy.
+- No two blocks have the same content, because Garage would store them once.
+- A client downloads from the server to which it uploaded, and compares every byte. Parley writes
+  large pieces past the page cache, so their first download reads the disk. Garage and nginx find
+  theirs in the cache.
+- The clients acknowledge TCP segments at once, or Garage's small downloads would wait for delayed
+  ACKs.
+- The load is one Python process. A row says so if that took most of a core, and then its throughput
+  is a lower bound.
+- The report says whether the processor has SHA instructions, which make hashing much cheaper.
+
+To measure one row for Parley alone:
+
+    make bench-peers PART=images AGAINST=none ROUNDS=1 ROWS='^upload of 50 kB'
 """
 
 import argparse

@@ -7,6 +7,9 @@ counts until the last notice has arrived.
 
 With SUBSCRIBERS=50000, it compares two public rooms instead. One has that many subscribers, of whom
 USERS=1000 listen, and the other has only those. Each gets MESSAGES=15 in a round.
+
+Spreading the messages over all rooms is the worst case, because no two changes share an entry of an
+inbox. Counting until the last notice also includes the nodes' background work during that wait.
 """
 
 import contextlib

@@ -19,7 +19,7 @@ from typing import Any
 from bench_cluster import Connection, Node
 from bench_lockstep import Cluster, has_input
 
-TABLE = Path("docs/internals/Measurements.md")
+TABLE = Path("scripts/benchmarks/bench-instructions.csv")
 #: The C library chooses its code by the processor, so machines differ more than runs do.
 TOLERANCE = 0.03
 RECEIVERS, IN_FLIGHT, CLIENTS = 30, 256, 128
@@ -195,19 +195,19 @@ def measure(cluster: Cluster, name: str, access: str) -> list[float]:
 
 def report(name: str, access: str, instructions: float, allocations: float, leader: float) -> bool:
     """Returns whether the counts match the table."""
-    page = TABLE.read_text()
-    row = re.search(rf"\n\| `{name}`.*\| {access} \| ([\d,]+) \| ([\d.]+) \|", page)
+    text = TABLE.read_text()
+    row = re.search(rf"^{name},{access},(\d+),([\d.]+)\n", text, re.MULTILINE)
+    if os.environ.get("TABLE") == "write":
+        line = f"{name},{access},{round(instructions, -2):.0f},{allocations:.2f}\n"
+        TABLE.write_text(text[: row.start()] + line + text[row.end() :] if row else text + line)
     if not row:
-        if os.environ.get("TABLE"):
-            sys.exit(f"{TABLE} has no row for {name}, {access}")
+        if os.environ.get("TABLE") == "check":
+            sys.exit(f"{TABLE} has no row for {name}, {access}. TABLE=write adds it.")
         print(f"{name:7}{access:7}{instructions:14,.0f}{allocations:23.2f}{leader:23,.0f}")
         return False
-    changes = instructions / int(row[1].replace(",", "")) - 1, allocations / float(row[2]) - 1
+    changes = instructions / int(row[1]) - 1, allocations / float(row[2]) - 1
     counts = f"{instructions:14,.0f}{changes[0]:+9.1%}{allocations:14.2f}{changes[1]:+9.1%}"
     print(f"{name:7}{access:7}{counts}{leader:14,.0f}", flush=True)
-    if os.environ.get("TABLE") == "write":
-        cells = f"{round(instructions, -2):,.0f} | {allocations:.2f}"
-        TABLE.write_text(page[: row.start(1)] + cells + page[row.end(2) :])
     return max(map(abs, changes)) <= TOLERANCE
 
 

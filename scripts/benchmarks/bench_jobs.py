@@ -4,6 +4,9 @@
 `make bench-node PART=jobs` runs this, with the arguments of bench_cluster.py. The other build's
 `parley` must be beside its node. Each build gets a cluster with JOBS=100000 jobs and as many
 messages, all of 200 bytes, and with a private room for every hundred jobs.
+
+It prints the CPU time of a page of jobs and the time of an export, and checks that both builds
+write the same bytes.
 """
 
 import json

@@ -4,6 +4,11 @@
 It also counts the function calls that a job costs the library, which do not depend on noise.
 It needs the packages in requirements.txt, and clients/python in PYTHONPATH.
 `make bench-peers PART=lean` starts the servers and runs it.
+
+There are 32 concurrent sends, or 32 handlers. The bare loops have no handlers: the one on Redis
+acknowledges 32 jobs and reads the next ones in one round trip. redis-py uses its C parser, hiredis.
+With replicas, it sends WAIT before WAITAOF, because a replica otherwise reports a lone client's
+sync up to a second late. JetStream has three replicas, and acknowledges before it syncs.
 """
 
 import argparse

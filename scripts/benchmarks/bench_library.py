@@ -4,6 +4,9 @@
 It alternates between them, and prints the medians of the rounds. Parley's clients have the
 addresses of all nodes, and a round has one turn with each as the client's own node. It needs the
 packages in requirements.txt, and clients/python in PYTHONPATH. `make bench-peers` runs it.
+
+There are 32 concurrent sends, or 32 handlers. BullMQ uses one Redis that syncs every write. The CPU
+time is that of the client's process, with all its threads.
 """
 
 import argparse

@@ -4,6 +4,11 @@
 Each server stores jobs or values of 200 bytes, takes a snapshot, and restarts. Then a node is kept
 at its STATE_LIMIT with messages of several sizes. `make bench-peers PART=memory` runs this, with
 the arguments of bench_cluster.py. ITEMS=1000000 sets the number of items, a multiple of 50.
+
+It prints the resident memory of one run after storing the items, its peak until the next snapshot,
+and its peak during a restart, each divided by the size of the data. Redis keeps its jobs in a
+stream. Parley's figure for jobs can be below 1, because it moves their data to disk.
+`parley-bench idle` measures the memory of idle clients.
 """
 
 import json

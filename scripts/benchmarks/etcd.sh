@@ -1,5 +1,7 @@
 # shellcheck shell=bash
 # Three members of etcd, and a load of puts over gRPC, for bench-peers.
+# The members have the default settings. h2load puts one key over one connection, also in the row for locks.
+# A run counts only if the revision rises with each call.
 # shellcheck disable=SC2154,SC2034
 
 start_etcd() {

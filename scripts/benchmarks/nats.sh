@@ -1,5 +1,8 @@
 # shellcheck shell=bash
 # NATS JetStream, for bench-peers. Its load is `parley-bench nats`.
+# A stream has three replicas. By default, JetStream acknowledges before it syncs; the synced peer has
+# `sync_interval: always`. Subscribers get each message before it is stored, and Parley's after the commit.
+# A run counts only if each message is acknowledged, and the deliveries add up.
 # shellcheck disable=SC2154,SC2034
 
 # start_nats [PEER GROUP OPTION...]: three servers, with the ports of a group.

@@ -1,5 +1,8 @@
 # shellcheck shell=bash
 # PostgreSQL with two replicas, and a load of jobs in a table, for bench-peers.
+# A commit is synced on two of three servers, as in Parley. The load is pgbench without a pooler: an insert,
+# an update with SKIP LOCKED, and a delete. Only deleted jobs count. The load turns off sequential scans,
+# bitmap scans and its table's autovacuum. The CPU time includes starting a process for each client.
 # shellcheck disable=SC2154,SC2034
 
 # Debian has the server's programs there. Its clients are those of the newest version too.

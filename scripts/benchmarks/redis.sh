@@ -1,5 +1,8 @@
 # shellcheck shell=bash
 # Redis, alone and with two replicas, for bench-peers. Its load is `parley-bench redis`.
+# All servers have `appendonly yes`, `appendfsync always` and `save ""`. With replicas, each command comes
+# with WAITAOF 1 1 0, so it is synced on two of three servers, as in Parley. A job is XADD, XREADGROUP and
+# XACK, and a read is GET. Each reply must have the job or the value, or confirm the XACK and the syncs.
 # shellcheck disable=SC2154,SC2034
 
 # redis_at NUMBER ARGUMENT...: sends a command to a server.

@@ -39,6 +39,19 @@ struct StepsOptions: BenchOptions {
 }
 
 /// Finds the longest step that each command and query can cause.
+///
+/// It runs one node, without snapshots or I/O. A faster processor raises the ratio of the counted
+/// work to the CPU time. These rows are expected to be far from its median:
+///
+/// - Disconnections, and the expiry of sessions, watches and history: no request causes them, so
+///   nobody is charged.
+/// - Catching up on a room's history, and calls of federated clusters: they have their own limits.
+/// - Revocations: only operators send them, and they are never delayed.
+/// - Single commands among thousands of uploads or sources: the time includes periodic scans.
+/// - The first write to a huge lock, queue, room or image: the rows share their state, so that
+///   write copies it.
+/// - Waiting for a lock, purging dead letters, defining a source, waking watchers, expiring values,
+///   and long lists: each item counts a whole microsecond or two, which overcharges them.
 enum StepsBench {
     /// Combinations are shortened to about this much work, which shows whether they are sliced.
     private static let maxNanoseconds: Int64 = 200_000_000
