@@ -142,7 +142,7 @@ test-portable: ### run the shipped programs on Debian 11 to 13, on a bare glibc,
 test-deb: ### install, upgrade and purge the Debian package on Debian 11 to 13; needs root
 	@scripts/release/test-deb
 
-test-servers: ### run the commands of Cluster.md, Operations.md and Troubleshooting.md on three clean Debians with systemd; needs root
+test-servers: ### run the commands of the operators' guides on three clean Debians with systemd; needs root
 	@scripts/release/test-servers
 
 test-pythons: ### test the Python library on the oldest and the newest Python; needs micromamba

@@ -37,7 +37,7 @@ case $count in
     *[!0-9]*) die "--replicas $count: expected a number" ;;
     *) die "$node is one member with one data directory: a second copy of it would make the cluster" \
         "forget what it promised. Give a busy machine more instead: CPU_LIMIT and MEMORY_LIMIT in" \
-        ".env.prod, then deploy.sh. Another member is a service of its own: docs/operating/Operations.md." ;;
+        ".env.prod, then deploy.sh. Another member is a service of its own: docs/operating/Members.md." ;;
 esac
 need_stack
 docker service scale --detach "${stack}_$node=1" >/dev/null

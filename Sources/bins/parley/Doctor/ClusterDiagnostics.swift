@@ -136,7 +136,7 @@ struct ClusterDiagnostics {
                 .bad,
                 "\(reachable.count) of \(members.count) members are up: writes are unavailable",
                 "Start \(unreachable). If their data is lost for good, make a new cluster from \(mostRecent.name)'s directory "
-                    + "with parley restore. docs/Cluster.md has the commands, under 'Go on from the only survivor'.",
+                    + "with parley restore. docs/operating/Members.md has the commands, under 'Go on from the only survivor'.",
                 name: Finding.Name.memberUnreachable.rawValue)
         } else if reachable.count < members.count {
             report.add(

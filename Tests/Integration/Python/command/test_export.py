@@ -100,7 +100,8 @@ def test_an_export_loads_into_sqlite_and_equals_the_cluster(
     with Gateway(closed.url(1)) as gateway:
         assert "Read 0 rooms" in run(closed, "export", export, nodes=gateway.url)
         assert {request.method for request in gateway.requests} == {"GET"}
-    commands = "".join(text for *_, text in blocks("docs/operating/Export.md") if "sqlite3" in text)
+    guide = blocks("docs/operating/Backups.md")
+    commands = "".join(text for *_, text in guide if "sqlite3" in text)
     printed = subprocess.check_output(["bash", "-ec", commands], cwd=tmp_path, text=True)
     assert f"../{name}|test|202" in printed.splitlines()
     database = sqlite3.connect(tmp_path / "parley.db")

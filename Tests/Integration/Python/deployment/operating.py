@@ -14,8 +14,16 @@ from traffic import Capture, Load
 
 from cluster import NODES, ROOT, until
 
-PAGES = ["docs/Cluster.md", "docs/operating/Operations.md", "docs/Troubleshooting.md"]
-GUIDE, OPERATIONS, TROUBLE = ({marker: text for marker, _, text in blocks(page)} for page in PAGES)
+PAGES = [
+    "docs/Cluster.md",
+    "docs/operating/Members.md",
+    "docs/operating/Monitoring.md",
+    "docs/operating/Backups.md",
+    "docs/Troubleshooting.md",
+]
+GUIDE, MEMBERS, MONITORING, BACKUPS, TROUBLE = (
+    {marker: text for marker, _, text in blocks(page)} for page in PAGES
+)
 OPERATOR = ". parley-cluster/operator.env\n"
 DOCTOR = OPERATOR + "parley doctor"
 SHOP_TOKEN = OPERATOR + "parley access token --user shop --write 'cache*:' --for 1d >shop.token\n"

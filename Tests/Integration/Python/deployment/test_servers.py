@@ -1,4 +1,4 @@
-"""The commands of Cluster.md and Operations.md, as printed, on servers that are namespaces.
+"""The commands of the operators' guides, as printed, on servers that are namespaces.
 
 The tests that need servers of their own run only in `make test-servers`, or with ALL_PROCEDURES=1.
 Each cluster is under load, and ends with `Servers.check`.
@@ -14,10 +14,13 @@ import pytest
 from documents import blocks
 from machines import SYSTEMD_ROOT
 from operating import (
+    BACKUPS,
     GUIDE,
-    OPERATIONS,
+    MEMBERS,
+    MONITORING,
     OPERATOR,
     SHOP_TOKEN,
+    TROUBLE,
     Servers,
     add_servers,
     advice,
@@ -93,7 +96,7 @@ def test_a_client_needs_a_token_and_tls(network: Servers) -> None:
     for node in NODES:
         url = f"https://10.0.0.{node}:8000/cache/greeting"
         assert '"status":401' in network.run(f"curl --cacert parley-cluster/ca.crt {url}")
-    network.run(OPERATOR + OPERATIONS["tls"])
+    network.run(OPERATOR + GUIDE["tls"])
 
 
 def test_a_token_in_plain_text_is_refused_and_captured(network: Servers) -> None:
@@ -183,7 +186,7 @@ def test_a_reinstalled_server_returns_with_its_data(network: Servers) -> None:
     # The user parley had another ID on the former system.
     network.run(on(2, "chown -R 4321:4321 /var/lib/parley/*; sh /opt/parley/archive/install.sh"))
     assert "--replace-key" in network.run(install(2, "parley-cluster/node2.bundle"), code=1)
-    network.run(GUIDE["reinstall"])
+    network.run(MEMBERS["reinstall"])
     assert_served(network, *NODES)
 
 
@@ -197,9 +200,9 @@ def test_a_server_with_only_the_wheel_replaces_a_lost_one(network: Servers) -> N
     network.run("ip link set port3 down")
     doctor = f"{OPERATOR} parley doctor --node https://10.0.0.1:8000,https://10.0.0.2:8000 || :"
     until(lambda: "2 of 3 members are up" in network.run(doctor), "the loss to be noticed", 180)
-    init = GUIDE["replace"].splitlines(keepends=True)[0]
+    init = MEMBERS["replace"].splitlines(keepends=True)[0]
     network.run(init + install(4, "parley-cluster/node3.bundle", wheel))
-    network.run(GUIDE["replace"])
+    network.run(MEMBERS["replace"])
     assert "hello" in network.run(on(4, "parley cache get greeting --timeout 60"))
 
 
@@ -213,7 +216,7 @@ def test_a_server_in_the_middle_is_removed(fresh: Servers) -> None:
     fresh.load.wait()
     fresh.run(OPERATOR + "parley cluster add node2 --if-needed; ip link set port3 up")
     assert_healthy(fresh, *NODES)
-    fresh.run(OPERATOR + GUIDE["remove"])
+    fresh.run(OPERATOR + MEMBERS["remove"])
     assert_healthy(fresh, 1, 3)
     assert "10.0.0.2" not in fresh.run("parley cluster renew")
 
@@ -223,7 +226,7 @@ def test_a_lost_server_is_removed_with_the_last_copy_of_an_image(fresh: Servers)
     fresh.run(OPERATOR + "parley blocks verify", code=1)
     assert "upgrade node3" in remedy(fresh, "unavailable images")
     assert "--accept-loss" in fresh.run(OPERATOR + "parley cluster remove node3", code=1)
-    fresh.run(OPERATOR + OPERATIONS["accept-removal"])
+    fresh.run(OPERATOR + MEMBERS["accept-removal"])
     # The operator's settings still name node3, which does not answer.
     output = fresh.run(OPERATOR + advice(fresh, "unrecoverable images"))
     assert "giving up image" in output and "1 unrecoverable" not in output
@@ -252,7 +255,7 @@ def test_a_fourth_server_is_added_as_recommended(fresh: Servers) -> None:
 def test_all_servers_get_new_addresses(fresh: Servers) -> None:
     for node in NODES:
         fresh.move_server(node, 10 + node)
-    fresh.run("cp -r parley-cluster old\n" + GUIDE["move"])
+    fresh.run("cp -r parley-cluster old\n" + MEMBERS["move"])
     assert "not an address of this machine" in fresh.run(install(11, "old/node1.bundle"), code=1)
     assert_healthy(fresh, 11, 12, 13)
     fresh.run(on(11, "grep -x MEMBER_LIMIT=77 /etc/parley/parley.env"))
@@ -267,14 +270,14 @@ def test_the_only_survivor_goes_on(fresh: Servers) -> None:
     fresh.load.wait()
     missed = fresh.load.wait()
     fresh.run("ip link set port1 down; ip link set port3 down; ip link set port2 up")
-    assert advice(fresh, "1 of 3 members are up") == GUIDE["survivor"]
-    assert known <= fresh.load.roll_back(fresh.run(GUIDE["survivor"])) < missed
+    assert advice(fresh, "1 of 3 members are up") == MEMBERS["survivor"]
+    assert known <= fresh.load.roll_back(fresh.run(MEMBERS["survivor"])) < missed
     assert_healthy(fresh, 4, 2, 5)
 
 
 def test_the_only_survivor_goes_on_alone_when_told_to(fresh: Servers) -> None:
     fresh.run("ip link set port1 down; ip link set port3 down")
-    restore = GUIDE["survivor"].split("parley cluster init")[0]
+    restore = MEMBERS["survivor"].split("parley cluster init")[0]
     fresh.load.roll_back(fresh.run(restore + on(2, "systemctl start parley@node2")))
     until(lambda: '"status":503' in read(fresh, "10.0.0.2:8000"), "the refusal")
     fresh.run(OPERATOR + "parley cluster create --node 10.0.0.2:8000")
@@ -333,25 +336,25 @@ def test_names_may_have_only_ipv6_addresses(empty: Servers) -> None:
 def test_prometheus_scrapes_all_nodes(fresh: Servers) -> None:
     fresh.run(f"ln -s {shutil.which('prometheus')} .")
     query = "curl -s 127.0.0.1:9090/api/v1/query -d 'query=sum(parley_ready)==3'"
-    fresh.run(f"""{OPERATOR}{OPERATIONS["prometheus"].strip()} &
+    fresh.run(f"""{OPERATOR}{MONITORING["prometheus"].strip()} &
         trap "kill $!" EXIT
         until {query} | grep value; do ((SECONDS < 120)); sleep 1; done
         curl -s 127.0.0.1:9090/api/v1/rules | grep -c ParleyUnavailable""")
 
 
 def test_a_daily_backup_is_made_and_restored(fresh: Servers) -> None:
-    fresh.run(OPERATIONS["backup-settings"])
-    assert "can be restored" in fresh.run(on(1, OPERATIONS["restic"]))
+    fresh.run(BACKUPS["backup-settings"])
+    assert "can be restored" in fresh.run(on(1, BACKUPS["restic"]))
     if SYSTEMD_ROOT:
         assert "saved" in fresh.run(on(1, "journalctl -u parley-backup"))
         assert "parley-backup.timer" in fresh.run(on(1, "systemctl list-timers"))
     before = fresh.load.wait()
     # This server also plays the host `backups`.
-    fresh.run(on(1, 'mkdir /backups; ssh() { sh -c "$2"; }\n' + OPERATIONS["backup"]))
+    fresh.run(on(1, 'mkdir /backups; ssh() { sh -c "$2"; }\n' + BACKUPS["backup"]))
     fresh.run(on(1, "cat monday") + f" >monday; {OPERATOR} parley backup --confirm")
     fresh.run(OPERATOR + "parley cache set greeting bye")
     after = fresh.load.wait()
-    output = fresh.run(OPERATIONS["restore"])
+    output = fresh.run(BACKUPS["restore"])
     assert_healthy(fresh, *NODES)
     with pytest.raises(AssertionError, match="differs in"):
         fresh.load.compare()
@@ -362,15 +365,15 @@ def test_a_cluster_with_its_own_ca_goes_back_before_an_entry(empty: Servers) -> 
     """test_exits.py has entries that are really fatal."""
     set_up(empty, COMPANY_CA + GUIDE["own-ca"]).run("cp company.crt shop.crt")
     until(lambda: empty.load.wait() > 60, "later entries")
-    assert empty.load.roll_back(empty.run(OPERATOR + OPERATIONS["fatal-entry"])) == 56
+    assert empty.load.roll_back(empty.run(OPERATOR + TROUBLE["fatal-entry"])) == 56
     assert_healthy(empty, *NODES)
 
 
 def test_a_member_that_lost_its_disk_is_replaced(fresh: Servers) -> None:
-    fresh.run(OPERATOR + OPERATIONS["status"] + OPERATIONS["verify"])
+    fresh.run(OPERATOR + MONITORING["status"] + MONITORING["verify"])
     unit = "parley@node3"
     fresh.run(on(3, f"systemctl stop {unit}; rm -r /var/lib/parley/node3; systemctl start {unit}"))
-    status, replace = OPERATIONS["members"].splitlines()
+    status, replace = MEMBERS["members"].splitlines()
     # The first command fails while a node is not ready.
     status = f"set +e; {OPERATOR}{status}\nexit 0"
     until(lambda: "node3.2 asks to join" in fresh.run(status), "the newcomer")

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 import pytest
 from operating import (
     GUIDE,
+    MEMBERS,
     OPERATOR,
     SHOP_TOKEN,
     TROUBLE,
@@ -172,7 +173,7 @@ def test_a_greedy_caller_is_blocked_as_recommended(network: Servers) -> None:
 
 
 def test_a_lost_disk_is_replaced_as_recommended(network: Servers) -> None:
-    network.run(OPERATOR + TROUBLE["lost-disk"])
+    network.run(OPERATOR + MEMBERS["lost-disk"])
     network.run(on(2, "systemctl stop parley@node2; rm -r /var/lib/parley/node2"))
     assert "hello" in network.run(on(2, "parley cache get greeting --timeout 60"))
     network.run(on(2, "systemctl start parley@node2"))

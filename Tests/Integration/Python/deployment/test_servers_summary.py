@@ -19,7 +19,14 @@ ELSEWHERE = (
     "./scripts/",
     # The packages have no simulator. RecorderTests runs this.
     "parley-sim replay --recording",
+    # scripts/release/test-portable runs this.
+    "parley-node --version --verbose",
+    # test_export.py runs these.
+    "parley export",
+    "parley erase",
 )
+#: The markers of the blocks that other tests run; documents.toml says which.
+OTHER_BLOCKS = ("package", "install", "wheel", "export", "sqlite", "sqlite-query")
 
 
 def test_each_block_of_commands_belongs_to_a_test() -> None:
@@ -30,13 +37,15 @@ def test_each_block_of_commands_belongs_to_a_test() -> None:
     )
     for page in PAGES:
         for marker, language, text in blocks(page):
-            assert language in ("ini", "text") or (marker and f'["{marker}"]' in tests), text
+            is_tested = marker in OTHER_BLOCKS or (marker and f'["{marker}"]' in tests)
+            assert language in ("ini", "text") or is_tested, text
 
 
 @needs_systemd
 def test_each_command_of_a_block_has_run_as_printed() -> None:
     history = "\n".join(scripts)
-    printed = [command.text for page in PAGES for command in commands(page)]
+    others = "".join(text for page in PAGES for m, _, text in blocks(page) if m in OTHER_BLOCKS)
+    printed = [each.text for page in PAGES for each in commands(page) if each.text not in others]
     assert [
         text for text in printed if not re.search(re.escape(text) + "( &)?$", history, re.M)
     ] == []

@@ -101,8 +101,8 @@ def test_each_finding_is_provoked_by_a_test() -> None:
     assert set(re.findall(r'assert_finding\(\s*\w+,\s*"(\w+)"', tests)) == set(names())
 
 
-def test_the_reference_lists_each_finding_once() -> None:
-    page = (ROOT / "docs/reference/Findings.md").read_text()
+def test_the_manual_lists_each_finding_once() -> None:
+    page = (ROOT / "docs/operating/Monitoring.md").read_text()
     listed = re.findall(r"^\| `(\w+)` \| (?:critical|warning|notice)", page, re.MULTILINE)
     assert sorted(listed) == sorted(names())
 

@@ -1,7 +1,7 @@
 /// Something that is wrong with a node or its cluster. The doctor, the metrics, the log and the console
 /// all show these; `Health` computes them.
 package struct Finding: Equatable, Sendable {
-    /// The raw values are part of the API. docs/reference/Findings.md describes each.
+    /// The raw values are part of the API. docs/operating/Monitoring.md lists them.
     package enum Name: String, CaseIterable, Sendable {
         case notReady = "not_ready"
         case memberUnreachable = "member_unreachable"

@@ -2,6 +2,10 @@
 ///
 /// Most findings follow from the present moment. This machine remembers what the others need: the
 /// recent elections, syncs and refused connections, and how often each finding has returned.
+///
+/// It is not part of `Node`, because only the driver knows half of its inputs, and no decision of
+/// the node depends on it. A node without a leader cannot know whether the others serve, so paging
+/// for that is left to the alert `ParleyUnavailable`, which sees all nodes.
 package struct Health: Sendable {
     /// What the operator's log should say.
     package enum Change: Equatable, Sendable {

@@ -1,6 +1,6 @@
 import Protocols
 
-/// Key bindings; docs/building/Terminal.md lists them.
+/// Key bindings; `parley chat --help` lists them.
 extension ChatApp {
     mutating func onFormKey(_ key: Key) {
         switch key {
