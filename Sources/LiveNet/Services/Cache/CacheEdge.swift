@@ -7,6 +7,11 @@ import Protocols
 /// POST /cache/page?ttl=60  {"data": "hello"}   200 ETag: "17" {"status": "data updated", ...}
 /// GET  /cache/page                             200 ETag: "17" {"data": "hello", ...}
 /// ```
+///
+/// A value named `invalidate` cannot be incremented, because the legacy route has that path.
+///
+/// A read of many keys counts once toward the rate limits. The metrics of hits and misses count a
+/// bulk of reads once, include the reads of registers, and leave out stale reads.
 public enum CacheEdge: ServiceEdge {
     public static var service: UInt8 { Cache.number }
     public static var name: String { "cache" }

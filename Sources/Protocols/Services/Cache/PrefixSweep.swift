@@ -2,6 +2,8 @@
 ///
 /// One entry cannot free 100,000 values without holding up every other caller. So the removal only
 /// hides them, all at once, and later entries free them in slices.
+///
+/// A deletion that the client repeats until the prefix is empty would not be atomic.
 struct PrefixSweep: Wire {
     /// Values with a lower version are hidden.
     let version: UInt64

@@ -2,7 +2,7 @@
 ///
 /// A cluster that was never restored counts from zero. A restored one must not repeat what the old
 /// cluster issued after the backup, nor what an earlier restore has issued. Neither is in the
-/// backup, so it continues from its founders' clocks (decision 0054).
+/// backup, so it continues from its founders' clocks.
 public struct Numbering: Equatable, Sendable {
     /// The part of a chat message's sequence number that changes with each restore.
     public private(set) var epoch: UInt64

@@ -7,6 +7,11 @@
 ///
 /// Only the first expiry of each block is indexed. Blocks are in the order of their keys, so values
 /// still expire in the order of time and then of key.
+///
+/// A heap object with its index entries costs 150 to 240 bytes for each item, and a packed item 50
+/// to 70. An append-only arena would need a larger index, and a collector for overwritten values.
+/// The layout of the blocks differs between nodes, so no answer, snapshot or digest may depend on
+/// it.
 public struct PackedMap<Key: PackedKey>: Sendable {
     /// By a lower bound of their keys, which is `Key.lowest` for the first. Only the last block may
     /// be sparse, and only a sole one empty.

@@ -69,7 +69,7 @@ package struct PartlyErasedBlock: Equatable, Sendable {
     }
 }
 
-/// Immutable payloads, such as the bodies of jobs, in blocks that a node may evict (decision 0040).
+/// Immutable payloads, such as the bodies of jobs, in blocks that a node may evict.
 ///
 /// The log decides which blocks exist and what they contain, so any member can replace a damaged
 /// one. Applying an entry never reads a block.

@@ -9,6 +9,17 @@
 ///
 /// It keeps a digest of each key, so its size does not depend on the keys, and a deletion leaves no
 /// name behind. Two keys with one digest only get a version that is higher than necessary.
+///
+/// An expiry or an eviction is recorded with the version of its value, because only a miss from
+/// before that write is outdated. The records do not count against `STATE_LIMIT`, so that deleting
+/// always frees memory.
+///
+/// A lease for each miss, as in memcached, would cost a log entry, and fail in a full cluster. With
+/// a fixed table of versions by hash, keys that share a slot with a busy one would never be cached.
+/// Records that expire by time would grow with the rate of deletions.
+///
+/// Once more than 10,000 keys are removed while a loader runs, its result is not stored. Once that
+/// many registers have been deleted, any new one may begin above version 1.
 package struct RecentRemovals: Equatable, Sendable {
     /// A version and the digest of a key.
     private typealias Record = Pair<UInt64, UInt64>

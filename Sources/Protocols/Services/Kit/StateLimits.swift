@@ -33,6 +33,8 @@ public struct StateLimits: Equatable, Sendable {
     public var clientSessions = 10_000
     /// The maximum number of things in queues that one entry expires, of dead letters that it
     /// revives or removes, and of messages that it hands to waiting consumers. At least 1.
+    ///
+    /// Inside a large batch, a command may revive as few as 10.
     public var queueWorkPerEntry = 1_000
     /// The `Work` after which an entry starts no further batch or operation of a bulk. At least 1.
     public var workPerEntry = 10_000

@@ -10,6 +10,10 @@
 /// A lease expires on time, even if its holder was paused and still believes that it has the lock.
 /// Each grant therefore carries a fence (fencing token), a number greater than all earlier ones.
 /// The protected resource remembers the greatest fence it has seen and rejects lower ones.
+///
+/// Locks are not reentrant, because two programs with the same owner name would both believe that
+/// they hold the lock. One entry can grant a shared lock to several holders, so a fence is the
+/// position of the entry or the previous fence plus one, whichever is higher.
 public struct Locks: Service {
     /// The locks that are held.
     private(set) var table = OrderedMap<TextKey, Lock>()

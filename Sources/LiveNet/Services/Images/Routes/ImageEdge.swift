@@ -13,6 +13,11 @@ import Glibc
 /// ```
 ///
 /// `Conversation` streams the bodies of PATCH and GET.
+///
+/// A refused PATCH has `Upload-Offset` and `Upload-Expires`, unless the node had not looked at the
+/// upload yet. A body beyond `Upload-Length` gets 400; with a `Content-Length`, none of it is
+/// stored. After a wrong checksum, the connection is closed. The 404 for an unfinished upload has
+/// `Cache-Control: no-store`, so that no cache hides the finished image.
 public enum ImageEdge: ServiceEdge {
     public static var service: UInt8 { Images.number }
     public static var name: String { "image" }

@@ -10,6 +10,9 @@ import Protocols
 ///
 /// A mark is an empty file, so it cannot be torn, and a full disk can still rename it. The lock on it
 /// belongs to the open file (fcntl(2)), which also works between the clients of an NFS server.
+///
+/// From the lock on a mark, the other nodes learn that its node shares their directory, and has no
+/// copy of its own. A node that restarts learns that again only from the nodes that are running.
 package struct DirectoryMarks {
     /// The mark that this process holds.
     private struct Claim {

@@ -18,6 +18,8 @@ import Glibc
 ///
 /// So nodes write one piece concurrently, and a node that pauses within a write holds up only a lease
 /// that must replace those very bytes.
+///
+/// A file for each lease would need no locks, but would write every byte twice.
 struct LeaseFence {
     /// An open image file.
     struct File {

@@ -9,6 +9,9 @@ import Protocols
 ///
 /// The checksum is GMAC (NIST SP 800-38D), which libcrypto computes with vector instructions on all
 /// usual processors. The tags are never shown, so one nonce is enough.
+///
+/// Downloads do not use `sendfile`, which would skip this check. The checksums are not in the log,
+/// where they would take memory for every piece to speed up only its first download.
 final class PieceVerifier {
     static let sliceLength = 64 << 10
 

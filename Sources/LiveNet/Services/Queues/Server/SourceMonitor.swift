@@ -2,6 +2,9 @@ import LiveLoop
 import Protocols
 
 /// Finds the sources that skip events, for the log and `/metrics`.
+///
+/// A source is reported for a minute after its last skipped event, so that a short burst is
+/// noticed.
 struct SourceMonitor {
     struct Report {
         let key: SourceKey

@@ -33,6 +33,12 @@ public struct RoomRequester: Wire {
 /// service, also in a batch.
 ///
 /// Its key is the room's ID in lowercase, or the room's name for `create`.
+///
+/// The state knows no tokens. So the receiving node writes into the command whether the caller is a
+/// moderator, while the list of a private room is checked when the command is applied.
+///
+/// Deleting a room this way asks no other cluster for a vote: the answer would need a second entry,
+/// and could not be stored under an idempotency key.
 public struct RoomCommand: Wire {
     /// What to do. The epoch of a sequence number may be `History.currentEpoch`.
     public enum Action: Equatable, Sendable {

@@ -11,6 +11,9 @@
 /// eve declares 700                      0
 /// eve sends 80                         90: an eighth more, so that few pieces wait for the log
 /// ```
+///
+/// A cap on declared lengths would refuse a large upload that fits, and one byte a minute would
+/// defeat the removal of idle uploads.
 package struct ImageSpace: Equatable, Sendable {
     /// The reserved bytes of all images, and of each owner's.
     package private(set) var reserved: UInt64 = 0

@@ -13,6 +13,9 @@
 ///
 /// An image may be attached to a room. The entry that deletes the room only marks it, which hides
 /// all of its images; they are then removed in slices, like expired uploads.
+///
+/// An image's ID is not derived from an idempotency key, because a delayed `POST` could then bring
+/// back a deleted image.
 public struct Images: Service {
     package private(set) var table = ExpiringTable<Image>()
     /// The coordinator appointed by the log.

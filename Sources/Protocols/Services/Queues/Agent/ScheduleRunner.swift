@@ -11,6 +11,13 @@
 /// byNextRun:   held  held  held │ held  due  due  later  later
 ///              ── reviewed ───► │ searchFrom
 /// ```
+///
+/// Skipping such a run would cost a monthly schedule its job because the cluster was full for a
+/// second. Marking it in the state would take an entry just when there is no room.
+///
+/// Due times are on the wall clock, because cluster time stops without a leader, and 03:00 would
+/// drift. A schedule never moves back with the clock: the leader cannot tell which reading was
+/// wrong, and might repeat due times.
 struct ScheduleRunner: Equatable, Sendable {
     private typealias Position = Pair<WallTime, ScheduleKey>
 

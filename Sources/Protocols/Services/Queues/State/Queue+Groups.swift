@@ -5,6 +5,10 @@
 /// a1 is acknowledged      line: b1 x a2      a2 gets a new number as its turn, behind all others
 /// ```
 ///
+/// Jobs that wait for their turn are shown as ready. If a running job is canceled or purged, its
+/// group is held until the lease expires, or a command with its receipt is refused. A refused batch
+/// of several operations does not end the hold.
+///
 /// Changes the order, turn and predecessor of messages, and `holds`. Refusing a stale receipt may
 /// deliver further jobs.
 extension Queue {

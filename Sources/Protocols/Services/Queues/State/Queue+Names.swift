@@ -3,6 +3,9 @@
 /// A name has at most two unfinished jobs: one, and the successor that was sent while it ran. The
 /// successor waits because they share a group, or else because of `JobDetails.predecessor`.
 ///
+/// A successor without a group joins that of the running job. One that names a group goes to its
+/// end, so the later jobs of that group also wait for the running job, including its retries.
+///
 /// Cancels and appends messages, and ends their delays.
 extension Queue {
     /// Removes the waiting jobs with the message's name, and sends the message in their place.

@@ -54,6 +54,8 @@ public struct QueueSettingsChange: Wire {
 /// Time is divided into slots of `per / 64`. The deliveries of one slot count as if they had all
 /// happened with the last of them. So memory is bounded, the rate is never exceeded, and a delivery
 /// is held back for at most one slot longer than necessary.
+///
+/// A provisional delivery counts even if it is never confirmed.
 struct Throttle: Wire {
     private struct Slot: Wire {
         var last: ClusterTime

@@ -1,5 +1,10 @@
 // A final receive removes its jobs before its answer is built, and applying an entry never reads a
 // block. So its node reads the blocks first, and names them in the command.
+//
+// Putting unreadable jobs back afterward would reorder groups, and duplicate jobs when a receive is
+// retried.
+//
+// If a block is damaged, the receive gets 503 and removes nothing.
 extension Queues {
     private static let blocksPerAnswer = 17
 

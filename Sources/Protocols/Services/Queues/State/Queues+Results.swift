@@ -4,6 +4,9 @@
 //     with keep      it stays with the job          the job becomes a dead letter
 //     without        it joins the `RecentResults`   the job is done, and forgotten
 //
+// A batch whose acknowledgment would make a dead letter is rolled back, because its writes would
+// happen again when the job is retried.
+//
 // Whether there is room is decided before the command is proposed; see `QueueAgent.resolve`.
 //
 // Changes `recent`, and completes or fails the job in its queue.

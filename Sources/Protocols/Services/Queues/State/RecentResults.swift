@@ -4,6 +4,12 @@
 /// They share `StateLimits.recentResultBytes`, which lies outside the limit of the state: finishing a
 /// job must free room, and must not need any. If that share is used up, the queue that holds the most
 /// loses its oldest result. So a busy queue does not displace the results of a quiet one.
+///
+/// The share is a constant because all nodes must forget the same results, and `STATE_LIMIT` is
+/// each node's own setting. Old results yield to new ones, because a wait needs the newest. A
+/// default `keep` would instead hold the data of every job, and make its worker wait for room.
+///
+/// Only a lookup by ID finds one of these jobs, and its data is gone.
 struct RecentResults: Equatable, Sendable {
     fileprivate struct Job: Equatable, Sendable {
         let finishedAt: ClusterTime

@@ -1,4 +1,7 @@
 /// The position of a job's sender in a distributed trace (W3C Trace Context).
+///
+/// A retry or a duplicate with another trace is the same job, and keeps the first trace. The trace
+/// of a batch or bulk applies to the sends that have none in their own headers.
 public struct TraceContext: Wire {
     /// The trace ID, the parent ID and the flags, followed by `state`. In this form, a job without
     /// a trace pays for one pointer.

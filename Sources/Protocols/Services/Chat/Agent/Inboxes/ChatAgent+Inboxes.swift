@@ -2,6 +2,12 @@
 //
 // One message may concern thousands of listeners, so notices are paced: each is followed by a pause
 // of about twenty times the node's work for it. Until a user's turn, further changes join its notice.
+//
+// An entry is sent after a message, an edit, a deletion or an expiry; when the room is updated,
+// closed or reopened; and when the user is added, subscribes, gets another role or restriction, or
+// marks it as read. A change of only `member_count` or `admin_node` causes no notice. A reload is
+// sent first, when the node cannot name the changes, and when a subscriber's new token has more
+// permissions.
 extension ChatAgent {
     private static let pausePerNotice = Interval.milliseconds(1)
     private static let pausePerKilobyte = Interval.microseconds(10)

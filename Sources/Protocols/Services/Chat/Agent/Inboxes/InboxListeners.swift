@@ -7,6 +7,11 @@
 /// a message for two users ───────────────────► Listener.rooms ──► due ──► a notice for each user
 /// a message for thousands ──► largeRooms ──┘
 /// ```
+///
+/// A notice has the room's whole entry, so clients need no sequence numbers. With only the room's
+/// ID, each notice would cause a linearizable read. There is no index from rooms to listeners,
+/// because every `listen` would have to walk the user's rooms, and a client can repeat it. A public
+/// room concerns only its subscribers, and not everybody whose token covers it.
 struct InboxListeners: Equatable, Sendable {
     typealias Users = OrderedMap<TextKey, Nothing>
 

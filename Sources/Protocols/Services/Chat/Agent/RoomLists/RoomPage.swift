@@ -12,6 +12,9 @@ struct RoomFilter: Equatable, Sendable {
 }
 
 /// One page of a room list, filtered and then truncated to fit in one message.
+///
+/// A room that exists during a whole listing appears exactly once. The live node with the lowest
+/// number stands in for an administrator that is dead.
 struct RoomPage {
     /// The rooms of this cluster in order of creation, then those of other clusters.
     private(set) var rooms: [RoomSummary] = []

@@ -4,6 +4,9 @@
 /// sending node first catches up with the leader, and the receiving nodes hold the signal until
 /// they have applied as much. The same holds for a public room in which anybody is restricted.
 ///
+/// Signals in other public rooms do not wait. So a node that has not yet applied a room's first
+/// restriction may still pass on signals from or to that user.
+///
 /// Changes `heldSignals` and the budgets `localSignals` and `peerSignals`, and adds to `reads`.
 extension ChatAgent {
     /// A signal that waits until this node has applied the log up to `index`.

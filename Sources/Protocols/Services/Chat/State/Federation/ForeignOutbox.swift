@@ -30,6 +30,18 @@ public enum OutboxItem: Equatable, Sendable {
 /// The calls queued for another cluster, kept in order until it confirms them.
 ///
 /// Numbers increase and are never reused, so the receiver can detect duplicates.
+///
+/// It is replicated, and only the leader sends it. If each node called for its own clients, a join
+/// and a leave could be reordered, and the user would stay in the room forever.
+///
+/// A join is sent only from the head of the outbox. From then until its response, the room's events
+/// are refused, because the response could be older than they are. Refusing them earlier could
+/// deadlock two clusters. A cluster that rejoins a room must not get the events that were queued
+/// during its previous membership.
+///
+/// Clients' messages bypass the outbox, because the host orders them and the client waits for the
+/// response. So do edits and deletions, which an outage would drop from it: heartbeats report each
+/// room's revision instead, and a mirror that is behind joins again.
 public struct ForeignOutbox: Equatable, Sendable {
     /// The items by number.
     public private(set) var items = OrderedMap<UInt64, OutboxItem>()

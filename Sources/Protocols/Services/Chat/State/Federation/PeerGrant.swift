@@ -1,6 +1,9 @@
 /// What the token in another cluster's latest call lets it read.
 ///
 /// Any node may receive that call, and the leader sends the room events, so the log carries it.
+///
+/// Before an event that the token does not cover, the host removes that cluster's guests, who then
+/// rejoin the rooms that they still may read.
 public struct PeerGrant: Wire {
     public var issuer: String
     public var user: String?

@@ -1,5 +1,8 @@
 // Mirrors: local copies of rooms that another cluster hosts.
 //
+// A mirror is in the replicated state for as long as it has local users. So fan-out, history and
+// snapshots work as for any room, and nothing is lost when a node fails.
+//
 // `Room.members` holds the members that the host reported, each with its number of local
 // connections. That is 0 for users of other clusters, and `Room.leaving` for a local user whose
 // leave the host has not yet reported. A user with a local connection is a member, unless the

@@ -2,6 +2,10 @@
 ///
 /// Members may be configured differently. The limits in the log apply, and a leader whose
 /// configuration differs replaces them.
+///
+/// So they can change with each leader while the nodes' settings are being changed. Limits in every
+/// command would add bytes to each entry. The initial limits, in `StateLimits`, are part of the
+/// log's format, and never change.
 public struct HistoryLimits: Equatable, Sendable {
     /// The maximum number of messages; at least 1.
     public var count: Int

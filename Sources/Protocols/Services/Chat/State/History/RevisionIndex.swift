@@ -2,6 +2,13 @@
 ///
 /// It stays in memory, so it is packed into pages of differences between neighbors. The numbers have
 /// no epoch.
+///
+/// It lets a client that rejoins fetch only what has changed, with one item for each message,
+/// however often that is edited. Edits are no messages of their own, because clients that do not
+/// know them would display them. A log of changes would keep replaced texts.
+///
+/// Not even a hash of an erased text is kept, because a short password can be guessed from it. So a
+/// retry of such a message gets the first answer without a comparison.
 struct RevisionIndex: Equatable, Sendable {
     struct Item: Equatable, Sendable {
         let revision: UInt64

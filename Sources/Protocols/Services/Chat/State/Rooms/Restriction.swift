@@ -1,4 +1,11 @@
 /// What a moderator has imposed on a user in one public room.
+///
+/// It is checked when a command is applied, so it also stops one that was in flight. It is no role,
+/// because a role ends when its user leaves the list. A new restriction is added to the user's
+/// others, because a moderator may not know of them.
+///
+/// A restricted moderator cannot post, but can still read and moderate. Otherwise anybody who can
+/// ban the operator's name could block an export or an erasure.
 public enum Restriction: UInt8, WireCase, CaseIterable {
     /// The user may do only what a `reader` of a private room may.
     case muted = 1

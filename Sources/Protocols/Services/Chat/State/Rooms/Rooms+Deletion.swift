@@ -1,4 +1,8 @@
 /// A request to delete a room.
+///
+/// A cluster that may not read the room does not vote. A closed host aborts the deletion if others
+/// use the room during the vote, unless a moderator asked for it. Guests lose the messages that are
+/// in transit. A cluster that did not answer keeps its mirror until it is notified or a join fails.
 public struct RoomDeletion: Equatable, Sendable {
     public var room: UniqueID
     /// The requesting user, who must be the room's creator.

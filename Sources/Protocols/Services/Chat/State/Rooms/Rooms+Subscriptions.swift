@@ -1,4 +1,7 @@
 // The subscribers of a public room are stored like the list of a private one, but have no rights.
+//
+// Their changes are not reported as `users` events, or every follower of a room would be told of
+// every subscription.
 
 extension Room {
     public func isSubscribed(_ user: String?) -> Bool {

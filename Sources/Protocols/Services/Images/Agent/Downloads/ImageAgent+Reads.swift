@@ -1,5 +1,8 @@
 // Serves clients' reads, from the local file or from other members.
 // Changes `readers`, `overdueRead` and the reads in `fileOperations`. Writes no file.
+//
+// If the local disk hangs, downloads come from the other nodes. The first is delayed by five
+// seconds.
 extension ImageAgent {
     /// One download of a longer image would displace many others from the driver's cache.
     private static let maxCachedLength: UInt64 = 8 << 20

@@ -5,6 +5,12 @@
 //     body      │ a │ b │ c │      a and b are compared by their hashes, and c is added
 //     body      │ a │ x │ c │      refused
 //
+// `Upload-Checksum` cannot identify an attempt: most requests have none, and the libraries repeat a
+// `POST` without its body.
+//
+// A body that is shorter than the safe bytes is refused too, unless it ends where a piece does. An
+// attempt with bytes for an image that was deleted meanwhile gets 404.
+//
 // Changes `uploads`, and advances or ends them.
 extension ImageAgent {
     /// Goes back to the first byte. The lease keeps earlier attempts from adding more meanwhile.

@@ -55,6 +55,14 @@ public struct SourceDefinition: Wire {
 }
 
 /// A source: its definition and its progress.
+///
+/// The entry that changes a room also sends the jobs, so each event gets exactly one. A cursor for
+/// each room would not do: the history may be trimmed before the leader follows it, and the cost
+/// would grow with the rooms. Sources react only after a whole batch, because a job could otherwise
+/// fill the queue for a later send of that batch.
+///
+/// The author of a message is charged for its jobs, because the creator of a source cannot control
+/// how much is posted.
 public struct JobSource: Wire {
     /// Whether the source may send jobs, apart from the length of its queue.
     public enum Status: UInt8, WireCase {

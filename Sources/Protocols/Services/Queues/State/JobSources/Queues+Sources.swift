@@ -8,6 +8,13 @@
 /// jobs     a1 b1              gap(a, from 2) gap(b, from 2) a4
 /// ```
 ///
+/// Sources stop at 85% of the state's limit. With closed access, one may go on while its creator's
+/// data and its sources' jobs take only a small share. Below that, a burst causes gaps if its jobs
+/// would take more than about a sixth of the free memory; see `Admission.sourceAllowance`.
+///
+/// A source misses the deletion of a room during a gap if it had another prefix at that time. A
+/// mute or ban that changes nothing is no event.
+///
 /// Changes `sources` and `lastNumber`, and sends jobs to the sources' queues.
 extension Queues {
     /// How many gaps an event may send to make way for its job. The leader sends the rest.

@@ -13,6 +13,9 @@
 /// is wrong or the connection was lost, the list is rebuilt. The contents are also read back
 /// periodically, one part at a time, and a list that differs is rebuilt. A queue whose key is
 /// another program's is not copied until that key is gone.
+///
+/// The copy follows the state and not the log, because Redis may be down, flushed or changed by
+/// others. A copy of each entry would be wrong after the first lost write.
 public struct QueueCopy: Machine {
     /// A timeout, or a change on the connection to Redis.
     public enum Event: Sendable {

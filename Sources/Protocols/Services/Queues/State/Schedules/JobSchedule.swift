@@ -245,6 +245,12 @@ public struct ScheduleRun: Wire {
 }
 
 /// A schedule: its definition and its progress.
+///
+/// The node that receives the definition computes the first due time, and adds the rules of the
+/// zone. Each `ScheduleRun` brings the next due time. So applying needs no clock and no `tzdata`,
+/// which differ between nodes, and a recording replays on any machine.
+///
+/// A wrong clock at the receiving node, or later at the leader, can put the next run far ahead.
 public struct JobSchedule: Wire {
     public var id: String
     public var definition: ScheduleDefinition
