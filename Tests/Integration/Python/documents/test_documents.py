@@ -27,13 +27,12 @@ PYTHON_GUIDES = [
     "Cache",
     "Chat",
     "Clients",
-    "Connections",
     "Django",
     "Libraries",
     "Locks",
     "Moderation",
     "Queues",
-    "Schedules",
+    "Sources",
     "WebSocket",
 ]
 

@@ -8,7 +8,6 @@ from documents import CONSOLE, PAGES
 from cluster import ROOT
 
 DOCS = ROOT / "docs"
-DECISIONS = DOCS / "internals/decisions"
 
 
 def prose(page: Path) -> str:
@@ -34,15 +33,13 @@ def test_each_link_has_a_target() -> None:
     assert [(page, link) for page in pages for link in links(page) if not exists(*link)] == []
 
 
-def test_the_pages_and_decisions_that_sources_cite_exist() -> None:
+def test_the_pages_that_sources_cite_exist() -> None:
     missing = []
     patterns = ["Sources/**/*.swift", "Tests/**/*.swift", "scripts/**/*", "deployment/[cms]*/*"]
     for path in [path for pattern in patterns for path in ROOT.glob(pattern) if path.is_file()]:
         text = path.read_text(errors="replace")
         cited = re.findall(r"\bdocs/([\w/-]+\.md)(?:#([\w-]+))?", text)
         missing += [(path, page) for page, anchor in cited if not exists(DOCS / page, anchor)]
-        numbers = re.findall(r"[Dd]ecisions?[ /](\d{4})", text)
-        missing += [(path, each) for each in numbers if not any(DECISIONS.glob(f"{each}-*"))]
     assert missing == []
 
 
@@ -50,6 +47,6 @@ def test_no_generated_page_shows_a_swift_interpolation() -> None:
     assert [page for page in DOCS.glob("reference/*.md") if "\\(" in prose(page)] == []
 
 
-def test_each_page_is_in_an_index() -> None:
-    listed = {path for folder in (DOCS, DECISIONS) for path, _ in links(folder / "README.md")}
+def test_each_page_is_in_the_index() -> None:
+    listed = {path for path, _ in links(DOCS / "README.md")}
     assert set(DOCS.rglob("*.md")) - listed == {DOCS / "README.md"}
