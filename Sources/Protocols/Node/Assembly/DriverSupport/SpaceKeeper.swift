@@ -3,6 +3,12 @@
 /// When another program has filled the disk, a write gets just as much of the ballast as it needs,
 /// so that a program that is still writing cannot take the rest.
 ///
+/// The ballast does not cover every case. If no majority has room, the log also gets the space of
+/// the snapshot, because the next entry may be a deletion. On a node that is behind, a snapshot
+/// that starts just as the disk fills can use it up; a restart discards that snapshot. If the disk
+/// fills while a snapshot is being completed, the node may need free space before it can compact
+/// its log.
+///
 /// The cost of a measurement does not depend on the number of packs. It covers those that the node
 /// has changed, and a few others in rotation.
 package struct SpaceKeeper: Equatable, Sendable {
