@@ -1,4 +1,9 @@
-"""Turns the calls of the libraries into a history, and has `parley-bench history` judge it."""
+"""Turns the calls of the libraries into a history, and has `parley-bench history` judge it.
+
+Any answer except `OutcomeUnknown` ends a call, so none of its attempts may take effect later.
+`Locked` is not judged while another call is acquiring the lock, because the holder may be a grant
+that has not reached its client. A hold of more than half of its lease may count as expired.
+"""
 
 import json
 import math

@@ -7,6 +7,11 @@ of its `caller`. The calls are chosen and timed here, so all times come from one
 Each process reaches the nodes through a proxy of its own. One process of each library is steered
 to the node that is about to fail. The other has its responses lost and its requests delayed, and is
 kept away from that node, so that it goes on changing the keys meanwhile.
+
+Each library has keys of its own, so that a violation names it, and keys that all share. A node's
+fault lasts until a client of each library has failed over. A late request is held back until its
+call and two more have returned. A run ends only after each kind of node fault, and after every kind
+of change of every library has met both faults of the proxy. MINUTES=0 runs just that round.
 """
 
 import asyncio
