@@ -20,7 +20,8 @@ images and the length of the long one.
 - No two blocks have the same content, because Garage would store them once.
 - A client downloads from the server to which it uploaded, and compares every byte. Parley writes
   large pieces past the page cache, so their first download reads the disk. Garage and nginx find
-  theirs in the cache.
+  theirs in the cache. The second download of a short image fills Parley's own cache, from which the
+  repeated ones come.
 - The clients acknowledge TCP segments at once, or Garage's small downloads would wait for delayed
   ACKs.
 - The load is one Python process. A row says so if that took most of a core, and then its throughput
@@ -91,7 +92,8 @@ def scaled(count: int) -> int:
     return max(1, round(count * SCALE))
 
 
-UPLOAD, PLAIN, FIRST, REPEATED = "upload", "plain tus upload", "first download", "repeated download"
+UPLOAD, PLAIN = "upload", "plain tus upload"
+FIRST, SECOND, REPEATED = "first download", "second download", "repeated download"
 WORKLOADS = [
     Workload("50 kB, 16 clients", 50_000, 16 * scaled(25), 16, repeats=5, has_plain_row=True),
     Workload("1 MiB", MIB, scaled(64), 1, repeats=3),
@@ -103,7 +105,7 @@ def selected_titles() -> list[str]:
     return [
         workload.title(action)
         for workload in WORKLOADS
-        for action in (UPLOAD, PLAIN, FIRST, REPEATED)
+        for action in (UPLOAD, PLAIN, FIRST, SECOND, REPEATED)
         if workload.selects(action) and (action != PLAIN or workload.has_plain_row)
     ]
 
@@ -197,12 +199,15 @@ class Run:
     def measure(self, workload: Workload) -> None:
         size = workload.length, workload.images
         with self.connect(workload.clients) as connections:
-            if workload.selects(UPLOAD, FIRST, REPEATED):
+            if workload.selects(UPLOAD, FIRST, SECOND, REPEATED):
                 with self.measuring(workload, UPLOAD):
                     uploaded = self.upload(self.store, connections, *size)
-            if workload.selects(FIRST, REPEATED):
+            if workload.selects(FIRST, SECOND, REPEATED):
                 work = self.downloads(uploaded)
                 with self.measuring(workload, FIRST):
+                    download_all(work)
+            if workload.selects(SECOND, REPEATED):
+                with self.measuring(workload, SECOND):
                     download_all(work)
             if workload.selects(REPEATED):
                 work = self.downloads(uploaded, workload.repeats)
