@@ -130,7 +130,7 @@ def test_a_plain_client_sends_an_empty_post_and_one_patch(server: TusServer) -> 
 
 
 def test_no_two_blocks_are_equal(server: TusServer) -> None:
-    assert len(titles(server.measure("."))) == 10
+    assert len(titles(server.measure("."))) == 13
     images = server.images.values()
     blocks = [image[at : at + MIB] for image in images for at in range(0, len(image), MIB)]
     assert len(set(blocks)) == len(blocks)
@@ -166,5 +166,5 @@ def test_two_builds_are_compared_and_leave_no_data(tmp_path: Path) -> None:
         timeout=300,
     )
     assert done.returncode == 0, done.stderr
-    assert done.stdout.count("Parley / OTHER_NODE") == 4 and "failed" not in done.stdout
+    assert done.stdout.count("Parley / OTHER_NODE") == 5 and "failed" not in done.stdout
     assert not [*tmp_path.iterdir()]
