@@ -5,6 +5,11 @@ import ParleyKernel
 /// A pod or container restarts at a new address, while DNS caches keep the old one for a while. So
 /// members tell each other where their links lead. A wrong hint costs one attempt, because the
 /// handshake identifies the peer.
+///
+/// Without hints, two restarted nodes of a rolling update dial each other's old addresses, and have
+/// no quorum when the third stops. If `/ready` waited for all links instead, no node could become
+/// ready while another is down. Hints are not replicated, because they must work without a quorum,
+/// and differ between nodes behind NAT. If all nodes move at once, they wait for DNS.
 package struct AddressHints: Equatable {
     /// By node number.
     var hosts = SortedMap<UInt32, String>()

@@ -31,6 +31,10 @@ package struct StorageReport {
 /// ## Function
 /// After a failure the thread does no more work. `stop` returns when all queues are empty. With a
 /// `SpaceManager`, a write on a full disk does not fail: all work waits until there is space.
+///
+/// The two hand-overs take a tenth of a lone commit, but the loop cannot submit the writes itself.
+/// On ext4, `io_submit` waits even with `O_DIRECT` and `RWF_NOWAIT` while the file system is frozen
+/// or its journal is stalled. The default profiles of Docker and containerd block io_uring.
 package final class StorageThread: @unchecked Sendable {
     // All variables but `executor` are guarded by the monitor. The executor belongs to the thread
     // from `start` to `stop`, and to the caller before and after.

@@ -3,7 +3,8 @@
 ///
 /// ## Overview
 /// A copy of a machine is a snapshot of its state. Model checking, branching, shrinking and replay
-/// all depend on this, so a machine holds no class, closure, existential or handle.
+/// all depend on this, so everything in a machine has value semantics: it holds no closure, no
+/// handle, and no class other than the storage of a `Box`.
 ///
 /// ## Function
 /// The driver samples `now` when it delivers an event, and delivers a tick when `deadline` is

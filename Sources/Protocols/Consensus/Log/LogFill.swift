@@ -19,6 +19,8 @@
 ///
 /// With fill, a disk that drops its last write after the sync leaves no trace in the segment. Only
 /// the file `synced` shows that, so it is synced once the log is idle.
+///
+/// A copy of a running node's files can have fill before later batches, and is then refused.
 struct LogFill: Equatable, Sendable {
     /// How much is filled at a time; 0 for nothing. See `DiskUsage.logFillBytes`.
     var stepBytes = 0

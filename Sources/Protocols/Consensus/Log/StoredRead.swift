@@ -3,6 +3,9 @@
 ///
 /// Everything that it returns has passed its checksum, and each entry has the index, term, stamp,
 /// kind and size that the log in memory expects.
+///
+/// Raft knows nothing of these reads. Otherwise each state of a follower's progress would need a
+/// second one that waits for the disk.
 public struct StoredRead: Sendable {
     enum Source: Sendable {
         case entries([Entry], [FileIndex.Extent])

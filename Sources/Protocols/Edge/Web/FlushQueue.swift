@@ -23,6 +23,9 @@ public struct FlushState: Sendable {
 ///
 /// 256 KB for each of 2,000 clients keep the kernel busy for longer than an election timeout. The
 /// driver flushes one slice in each iteration, and must not sleep until the queue is empty.
+///
+/// The node could instead let clients catch up from the history. But each message would then be
+/// encoded once for each client, and the history might drop it first.
 public struct FlushQueue<Stream> {
     private var streams: ArraySlice<Stream> = []
     private var dequeuedCount = 0

@@ -4,6 +4,10 @@
 /// fit, or nobody has them, it saves the snapshot without them. That frees its old log and blocks.
 /// It is then *incomplete* (`StateCondition`) until it has fetched the rest. No file records this:
 /// a node that starts is incomplete until it has found its snapshot's blocks in the packs.
+///
+/// If not even the snapshot's file fits, the follower first frees its old blocks. That includes
+/// those that the snapshot names, because the manifest comes last. They have one copy fewer until
+/// it has fetched them again.
 struct BlockExchange: Equatable, Sendable {
     struct HeldChunk: Equatable, Sendable {
         let message: RaftMessage

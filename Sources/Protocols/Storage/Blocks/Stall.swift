@@ -3,6 +3,10 @@
 /// A repair may never come: the peers that have applied the entry have changed or dropped the block.
 /// So the node also asks for a snapshot that includes the entry. It keeps voting and acknowledging,
 /// and may even be elected, because a member that has gone on may need its log before it can lead.
+///
+/// An edit's command could carry the old message, and would then need no block. But every
+/// transport, batch and bulk would need a read before its proposal, and a retry would need a hash
+/// of text that may have been erased.
 struct Stall: Equatable, Sendable {
     /// The entry before it.
     let applied: LogIndex

@@ -11,6 +11,9 @@
 /// It skips step 3, and takes the entry after all, if nobody can go on without it: the entry may be
 /// the deletion that makes room. A refused entry is like a lost message, so Raft's safety does not
 /// depend on any of this.
+///
+/// A full log is never deleted before a snapshot replaces it, because a majority may depend on its
+/// entries.
 struct LogSpace: Equatable, Sendable {
     /// What further entries may `cost`, if the data still has the size `measuredData`.
     fileprivate var room = DiskUsage.maxBytes
