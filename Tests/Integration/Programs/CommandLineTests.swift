@@ -144,6 +144,17 @@ extension Live {
             #expect(try run("parley-sim", ["run-scenario", small]).end == .exited(4))
         }
 
+        @Test("the simulator lists its checkers and subjects")
+        func lists() throws {
+            let checkers = try run("parley-sim", ["checkers"])
+            #expect(checkers.end == .exited(0))
+            #expect(checkers.lines.contains { $0.hasPrefix("election-safety ") })
+            let subjects = try run("parley-sim", ["subjects"])
+            #expect(subjects.end == .exited(0))
+            #expect(subjects.lines.contains { $0.hasPrefix("locks ") })
+            #expect(subjects.lines.contains { $0.hasPrefix("elections ") })
+        }
+
         @Test("each simulator command has its own help")
         func help() throws {
             let (end, overview) = try run("parley-sim", ["--help"])
