@@ -90,7 +90,8 @@ class AsyncChat:
         """Returns each user's total `badge_count` over the rooms of their live inbox.
 
         It reads up to 256 users in one request, to which the client's `timeout` applies. If the
-        token may not read one of them, the whole call fails.
+        token may not read one of them, the whole call fails. Each user counts as one request toward
+        the rate limits.
         """
         cluster = self._core.cluster
         return await cluster.run_async(badge_counts, cluster, badge_reads(users, prefix))
@@ -132,9 +133,9 @@ class AsyncChat:
         """Sends a message without joining, and returns its sequence number.
 
         Repeating a `client_message_id` within ten minutes returns the first message's number.
+        With other content, such a repetition fails with status 422.
 
-        With other content, such a repetition fails with status 422. In a batch, use
-        `operation("room.publish", room, {"username": user, "content": text})`.
+        In a batch, use `operation("room.publish", room, {"username": user, "content": text})`.
         """
         cluster, data = self._core.cluster, self._core.value(data)
         return await cluster.run_async(

@@ -84,7 +84,8 @@ class Chat:
         """Returns each user's total `badge_count` over the rooms of their live inbox.
 
         It reads up to 256 users in one request, to which the client's `timeout` applies. If the
-        token may not read one of them, the whole call fails.
+        token may not read one of them, the whole call fails. Each user counts as one request toward
+        the rate limits.
         """
         cluster = self._core.cluster
         return cluster.run(badge_counts, cluster, badge_reads(users, prefix))
@@ -126,9 +127,9 @@ class Chat:
         """Sends a message without joining, and returns its sequence number.
 
         Repeating a `client_message_id` within ten minutes returns the first message's number.
+        With other content, such a repetition fails with status 422.
 
-        With other content, such a repetition fails with status 422. In a batch, use
-        `operation("room.publish", room, {"username": user, "content": text})`.
+        In a batch, use `operation("room.publish", room, {"username": user, "content": text})`.
         """
         cluster, data = self._core.cluster, self._core.value(data)
         return cluster.run(

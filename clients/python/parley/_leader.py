@@ -15,6 +15,8 @@ anywhere after a short timeout. The rest stays at the client's node:
 - `lock`, renewals of leases, and calls whose timeout is below two seconds.
 
 A change that the leader fails or refuses for its rate limit is repeated at the client's node.
+
+A read still sees every change that has returned. A stale read may miss the client's own last ones.
 """
 
 import math

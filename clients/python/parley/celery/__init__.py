@@ -6,6 +6,7 @@ docs/building/Celery.md is the guide. These are the rarer cases:
 
 - Without entry points, import this module from one that defines tasks, because a spawned process
   might import only those.
+- The URLs also work without an application, as in `celery -b parley://a:8000 inspect ping`.
 - `celery report` can parse a list of URLs only if each ends with a slash or a path.
 - Each run of a schedule gets a task ID of its own. A job that is neither a message of Celery nor
   names a task becomes a dead letter.
@@ -13,8 +14,7 @@ docs/building/Celery.md is the guide. These are the rarer cases:
   attempt, however often it happens. Tasks that are fetched but never passed to Celery use none.
 - A call can outlast its own `timeout`, because Celery does not apply that to connecting, to
   declaring a queue, or to the first look at the parents of a chain's result.
-- The backend's errors are also instances of `BackendError`. If `get` reaches its timeout during an
-  outage, it raises Celery's `TimeoutError`.
+- The backend's errors are also instances of `BackendError`.
 - In a full cluster, a task's `apply_async` with a `timeout` raises `Full` instead of waiting. A
   warm shutdown waits for a task that waits for room. A cold one requeues it if it has `acks_late`,
   without using an attempt. With another broker, results have no headroom.
@@ -22,6 +22,8 @@ docs/building/Celery.md is the guide. These are the rarer cases:
   delays all others. A longer list of subtasks is stored only when its task ends.
 - If the cluster loses its data, a running sender recreates its bindings. It does not if somebody
   has since removed a binding of that exchange, because they may be missing on purpose.
+- `then` callbacks run late, because nothing subscribes to a result before it is fetched.
+- A chord's body may run twice, because a member's first run may have died before it sent the body.
 - Celery itself turns off mingle and gossip for brokers that it does not know.
 """
 
