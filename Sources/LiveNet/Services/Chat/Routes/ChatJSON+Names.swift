@@ -75,9 +75,10 @@ extension ChatJSON {
 /// Decides for each name in a message whether it is honored, ignored or refused.
 ///
 /// A field beside `data` is ignored, unless that could do harm: a misplaced `private` would create
-/// a public room. Positions, limits and conditions are honored, and fields that may grant something
-/// or mean something else are refused. So is a misplaced `username` in a request that would
-/// otherwise act as the token's user, and a field that comes twice with different values.
+/// a public room. Fields such as `since`, `limit` and `expected_version` are honored, and those
+/// that may grant something or mean something else are refused. So is a misplaced `username` in a
+/// request that would otherwise act as the token's user. A field that is honored twice must have
+/// the same value both times.
 private struct NameResolver {
     let type: String
     let known: [String]

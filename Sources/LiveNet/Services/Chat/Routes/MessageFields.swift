@@ -47,7 +47,9 @@ extension RoomShapes {
         $0.member("message_id", messageID) { $0.message.id }
         $0.room { $0.room }
         $0.member("username", "The sender.") { $0.message.userText }
-        $0.member("content", "The text; empty once it is deleted.") { $0.message.contentText }
+        $0.member("content", "The text; `[deleted]` once it is deleted, or `[lost]`.") {
+            $0.message.contentText
+        }
         $0.sequence("sequence_number", sequence) { $0.message.sequence }
         $0.member("timestamp", timestamp) { $0.message.at }
         $0.include(optional: extras) { $0.message.isPlain ? nil : $0.message }

@@ -158,7 +158,10 @@ enum QueueShapes {
         $0.member("dead_letters", "The jobs that have failed for good.") { $0.view.dead }
         $0.member("waiting_consumers", "The requests that wait for a job.") { $0.view.waiting }
         $0.member("oldest_age", "Seconds since the oldest job was sent.") { $0.view.oldest }
-        $0.member("bytes", "The estimated memory use.") { $0.view.bytes }
+        $0.member(
+            "bytes",
+            "The nominal size: the data plus a fixed amount for each job. It is not the memory use."
+        ) { $0.view.bytes }
         $0.member("oldest_ready_age", "Seconds for which the oldest ready job has waited.") {
             $0.view.oldestReady
         }

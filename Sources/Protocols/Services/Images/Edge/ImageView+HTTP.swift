@@ -82,11 +82,11 @@ extension ImageView {
         return plain + "; filename*=UTF-8''" + pathSegment(name)
     }
 
-    /// Downloads have no `Content-Security-Policy: sandbox`, because it breaks the browsers' PDF
-    /// viewers, and a blob URL would not inherit it.
-    ///
     /// Lists only types that cannot run a script in the origin that shows them. The disposition
     /// would not be enough: a page that fetches the image into a blob URL keeps only its type.
+    ///
+    /// Downloads have no `Content-Security-Policy: sandbox`, because it breaks the browsers' PDF
+    /// viewers, and a blob URL would not inherit it.
     private static func mediaType(of name: String) -> (name: String, isInline: Bool) {
         switch name.split(separator: ".").last?.lowercased() {
         case "png": ("image/png", true)

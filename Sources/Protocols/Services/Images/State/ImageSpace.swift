@@ -13,7 +13,8 @@
 /// ```
 ///
 /// A cap on declared lengths would refuse a large upload that fits, and one byte a minute would
-/// defeat the removal of idle uploads.
+/// defeat the removal of idle uploads. Counting only safe bytes would miss those of a request with
+/// a checksum, which are on disk long before they are safe.
 package struct ImageSpace: Equatable, Sendable {
     /// The reserved bytes of all images, and of each owner's.
     package private(set) var reserved: UInt64 = 0

@@ -18,6 +18,9 @@
 /// Due times are on the wall clock, because cluster time stops without a leader, and 03:00 would
 /// drift. A schedule never moves back with the clock: the leader cannot tell which reading was
 /// wrong, and might repeat due times.
+///
+/// The next job is not kept as a delayed one, because delays are in cluster time, and a purge would
+/// end the schedule.
 struct ScheduleRunner: Equatable, Sendable {
     private typealias Position = Pair<WallTime, ScheduleKey>
 

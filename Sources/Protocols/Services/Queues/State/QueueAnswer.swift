@@ -218,7 +218,7 @@ public struct QueueView: Wire {
     public var waiting = 0
     /// How long the oldest message has been in the queue.
     public var oldest = Interval.zero
-    /// Estimated memory use.
+    /// The nominal size; see `QueueSize`.
     public var bytes = 0
     /// How long the message that has been ready the longest has been ready.
     public var oldestReady = Interval.zero

@@ -11,8 +11,8 @@
 /// Delivery is therefore at least once. After too many unacknowledged deliveries, a message becomes
 /// a dead letter: it is kept, but not delivered until a `revive`.
 ///
-/// Every node has every queue, so no queue is lost with a node. Its home node makes no decisions:
-/// it only copies the queue to Redis, and responses name it for legacy clients.
+/// Every node has every queue, so no queue is lost with a node. A queue's home node makes no
+/// decisions: it only copies the queue to Redis, and responses name it for legacy clients.
 public struct Queues: Service {
     /// The queues that are not empty.
     var table = OrderedMap<TextKey, Queue>()
