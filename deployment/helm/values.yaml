@@ -92,7 +92,7 @@ podSecurityContext:
 
 podAnnotations: {}
 podLabels: {}
-# Needed only to accept the tokens of service accounts: docs/building/IdentityProviders.md.
+# Needed only to accept the tokens of service accounts: docs/building/Access.md#issuer-files.
 automountServiceAccountToken: false
 # For settings from Secrets, and for files such as those of ACCESS_ISSUERS.
 extraEnv: []

@@ -54,6 +54,9 @@ package struct JobWork {
 /// A `JobLease` counts even if its job has left the queue, because Celery acknowledges a task as it
 /// starts. So only its share stops a caller who lies. A lease that was lost does not count, nor
 /// does one of a queue that the token may not write.
+///
+/// A handler's write is not wrapped in a batch that extends its lease, because that would change
+/// the identity of a request with an idempotency key.
 struct Headroom: Equatable, Sendable {
     /// Sizes of the state. They fall as packs fill a disk, and may be negative.
     struct Bounds {

@@ -4,6 +4,9 @@
 /// users from their rooms. Its clients cannot stay in wait queues for that long: every lock or
 /// message granted to them would be lost until its lease expires. A false suspicion only costs them
 /// a retry.
+///
+/// A suspected waiter could be skipped and keep its place. But every service with waiters would
+/// need that rule, and so would the detection of deadlocks.
 package struct FailureDetector: Equatable, Sendable {
     private var lastContact = SortedMap<NodeID, Instant>()
 

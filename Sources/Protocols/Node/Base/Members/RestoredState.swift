@@ -1,6 +1,9 @@
 // Names services: a restore keeps only the images that have files, and renumbers the messages of rooms.
 
 /// Identifies the content of a restored directory. Founders must have the same.
+///
+/// A restored member's incarnation is random. If it were derived from the backup, a repeated
+/// restore would pass for the member that it replaces.
 public struct RestoredState: Equatable, Sendable {
     /// The nodes that are to found the cluster, ascending.
     public var founders: [NodeID]
