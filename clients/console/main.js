@@ -203,7 +203,9 @@ function submitToken(form) {
 }
 
 async function tick() {
-  if (document.hidden || access.refusal !== undefined) return;
+  if (document.hidden) return;
+  // Without a valid token, only a public view loads.
+  if (access.refusal !== undefined) return screen.loadIfDue();
   await pollNodes();
   record(answering().map((address) => address.meter));
   screen.loadIfDue();

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Links the objects of an optimized build into programs that need only glibc 2.28 and libgcc
-# (decision 0001). Source it after lib.sh, and set `work` to a temporary directory.
+# (docs/internals/Design.md#builds). Source it after lib.sh, and set `work` to a temporary directory.
 # shellcheck disable=SC2154
 
 glibc=2.28

@@ -8,6 +8,10 @@ import Protocols
 /// 1=host:port,2=host:port        node2:http://host:port, node3: http://host:port
 /// http://node1:8000;http://node2:8000        [{"id": 1, "address": "host:port"}]
 /// ```
+///
+/// The addresses come from the first list that is set: `PEERS`, the file's `peers`, `ALL_NODES` or
+/// `PEER_NODES`. The last may omit the node itself. Only a host's first label counts for its number,
+/// so `parley-2.ns1` is node2.
 enum PeerList {
     /// One address, and the name before it, which may be empty.
     struct Entry {

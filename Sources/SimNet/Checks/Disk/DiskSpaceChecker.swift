@@ -26,8 +26,8 @@ package struct DiskSpaceChecker: Sendable {
     /// space cannot know who took it.
     package var excusesFullDisk: Bool { !hasBeenRoomy || hasLostSpace || wasOutgrown }
 
-    /// The share of a disk that this state needs by the rule of `Capacity.md`: an eighth stays free,
-    /// blocks count once, and the rest three times.
+    /// The share of a disk that this state needs: an eighth stays free, blocks count once, and the
+    /// rest three times.
     package static func percentNeeded(
         by state: ReplicatedState, of capacity: Int, usesPacks: Bool, cacheBytes: Int
     ) -> Int {

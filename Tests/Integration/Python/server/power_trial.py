@@ -1,6 +1,23 @@
 """One, two or all three nodes lose power under load, and no acknowledged write is lost.
 
 `make trial KIND=power` runs this, as root.
+
+Each node's loop device is served through FUSE, by a process that acts as a disk with a volatile
+write cache. Clients send jobs of up to 900 kB, so that segments, snapshots and packs are written. A
+cut stops the disks just before a flush, kills the nodes, and starts them with a new boot ID. Half
+of the cuts wait until a file is created, renamed or deleted. Afterwards all nodes must become
+ready, have every acknowledged job of the last three rounds, and report no damage.
+
+If all unflushed writes are lost, a repair of the log fails the trial. If they lose random sectors,
+a repair is counted, and must end. A last test checks that disks which ignore flushes fail.
+
+Limits:
+- A sector is old or new, and flushed data is never damaged. Only the simulator covers other damage.
+- Cuts rarely hit an election or a recovery, and the load has no images. SEED does not repeat the
+  timing.
+- The trial can fail on ext4 without a journal, which does not order a file's inode, extents and
+  data. A node may go into repair, or e2fsck may clear a whole file, and the node then refuses to
+  start. The reports of e2fsck are beside the logs, in the directory that a failure prints.
 """
 
 import contextlib

@@ -35,7 +35,7 @@ struct ConversationFuzzer {
     var isOver = false
     private var events: [ConversationEvent] = []
 
-    /// The statuses in docs/reference/HTTP.md.
+    /// The statuses in docs/reference/Routes.md#errors.
     static let statuses: [(error: RequestError, status: UInt16)] = [
         (.invalidRequest, 400), (.invalidContent, 400), (.unauthenticated, 401),
         (.unauthorized, 403), (.roomNotFound, 404), (.majorityAtRisk, 409), (.rateLimited, 429),
