@@ -10,8 +10,8 @@ import Protocols
 /// ```
 ///
 /// The addresses come from the first list that is set: `PEERS`, the file's `peers`, `ALL_NODES` or
-/// `PEER_NODES`. The last may omit the node itself. Only a host's first label counts for its number,
-/// so `parley-2.ns1` is node2.
+/// `PEER_NODES`. The last may omit the node itself. Only a host's first label counts for its
+/// number, so `parley-2.ns1` is node2.
 enum PeerList {
     /// One address, and the name before it, which may be empty.
     struct Entry {
