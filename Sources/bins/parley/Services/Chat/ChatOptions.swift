@@ -55,6 +55,7 @@ struct ChatOptions {
         Exit codes: 0 everything was sent; 1 no node is available, a line was refused or not
         acknowledged, or the terminal does not support full screen; 2 bad arguments; 128 plus
         the signal number if a signal stopped it, such as 130 for Ctrl-C.
+        In line mode, SIGTERM acts as the end of the input, and a closed output exits with 141.
 
         If the nodes require a token, see parley access --help.
         """
