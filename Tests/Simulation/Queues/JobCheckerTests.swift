@@ -67,6 +67,9 @@ struct JobCheckerTests {
         var history = History(RetryChecker())
         try history.command(receive, offer(2, count: 5), at: 0)
         history.rejects { try $0.command(receive, offer(3, count: 6), at: 31) }
+        var duringUpdate = history
+        duringUpdate.checker.serves(atVersion: 28)
+        try duringUpdate.command(receive, offer(3, count: 6), at: 31)
         try history.command(receive, offer(3, count: 6), at: 38)
         try history.command(.giveBack(receipt(1, 3), delay: .zero), .givenBack, at: 40)
         history.rejects { try $0.command(receive, offer(4, count: 7), at: 50) }

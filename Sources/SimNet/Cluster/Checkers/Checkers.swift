@@ -375,6 +375,11 @@ public struct Checkers: Sendable {
 
     // MARK: Clients and end of run
 
+    /// Real nodes are at this cluster version, so they may lack the promises of later ones.
+    public mutating func serves(atVersion version: UInt32) {
+        for index in services.indices { services[index].serves(atVersion: version) }
+    }
+
     public mutating func observed(
         _ client: ClientID, _ observation: Observation, at now: Instant
     ) throws(Violation) {

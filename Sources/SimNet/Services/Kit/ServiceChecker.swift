@@ -6,6 +6,8 @@ public protocol ServiceChecker: Checker {
     var undecided: Int { get }
     /// Called after a node has applied entries.
     mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation)
+    /// Called instead of `stepped` if the nodes are real, with the cluster version at the start.
+    mutating func serves(atVersion version: UInt32)
     /// Called when a node answers a client.
     mutating func answered(_ id: NodeID, _ answer: ServiceMessage, _ node: Node)
         throws(Violation)
@@ -22,6 +24,7 @@ extension ServiceChecker {
     public var undecided: Int { 0 }
     public mutating func lost(jobs: [UInt64]) {}
     public mutating func stepped(_ id: NodeID, _ node: Node) throws(Violation) {}
+    public mutating func serves(atVersion version: UInt32) {}
     public mutating func answered(
         _ id: NodeID, _ answer: ServiceMessage, _ node: Node
     ) throws(Violation) {}

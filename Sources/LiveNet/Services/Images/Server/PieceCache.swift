@@ -5,8 +5,8 @@ import Protocols
 /// It answers only file steps, which the node issues after it has checked the client's access and that
 /// the image exists. A piece expires however often it is used, so damage to its file does not stay hidden.
 ///
-/// The first read of a piece leaves only an entry without bytes. Keeping them would cost a page fault
-/// for every 4 KiB, and many images are downloaded only once.
+/// The first read of a piece leaves only an entry without bytes. Keeping them would cost a page
+/// fault for every 4 KiB, and many images are downloaded only once.
 struct PieceCache {
     /// An image and the offset of a piece.
     private typealias Key = Pair<TextKey, UInt64>

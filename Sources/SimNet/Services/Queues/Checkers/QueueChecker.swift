@@ -37,6 +37,10 @@ package struct QueueChecker: QueueHistoryChecker {
         leases.version.observe(node)
     }
 
+    package mutating func serves(atVersion version: UInt32) {
+        leases.version.observe(version: version)
+    }
+
     package mutating func lost(jobs: [UInt64]) {
         lostJobs.formUnion(jobs)
         hasLostJobs = true

@@ -32,6 +32,8 @@ package struct RetryChecker: QueueHistoryChecker {
 
     package mutating func stepped(_ id: NodeID, _ node: Node) { version.observe(node) }
 
+    package mutating func serves(atVersion number: UInt32) { version.observe(version: number) }
+
     package mutating func lost(jobs ids: [UInt64]) {
         for id in ids { jobs[id, default: Job()].isExempt = true }
     }
@@ -131,8 +133,10 @@ struct VersionWitness: Sendable {
     private var oldest = UInt32.max
 
     mutating func observe(_ node: Node) {
-        if !node.state.needsRaise { oldest = min(oldest, node.state.effectiveVersion) }
+        if !node.state.needsRaise { observe(version: node.state.effectiveVersion) }
     }
+
+    mutating func observe(version: UInt32) { oldest = min(oldest, version) }
 
     func mayLack(_ feature: ClusterFeature) -> Bool { !oldest.supports(feature) }
 }

@@ -92,11 +92,13 @@ package struct QueueWorkload: ServiceWorkload {
     func message(_ text: String, _ prng: inout Prng) -> NewMessage {
         var message = NewMessage(options.message(text))
         message.priority = prng.chance(1, in: 4) ? prng.int(in: 0..<10) : 0
-        message.attempts = prng.pick([1, 1, 2, 3, 4, 9, Queues.unspecifiedAttempts])
+        let byDefault = options.mayMeetOldNodes ? 5 : Queues.unspecifiedAttempts
+        message.attempts = prng.pick([1, 1, 2, 3, 4, 9, byDefault])
         if prng.chance(1, in: 5) { message.delay = options.randomDuration(1..<3_000, &prng) }
         if prng.chance(1, in: 8) { message.limit = prng.int(in: 1..<10) }
         if prng.chance(1, in: 8) { message.deduplicationID = "k\(prng.below(3))" }
         if prng.chance(2, in: 3) { message.options = jobOptions(&prng) }
+        guard !options.mayMeetOldNodes else { return message }
         if prng.chance(1, in: 6) { message.options.ownBackoff = .zero }
         if prng.chance(1, in: 4) { message.trace = trace(&prng) }
         return message
@@ -138,7 +140,7 @@ package struct QueueWorkload: ServiceWorkload {
         case 0..<3: command = .complete(receipt, result: options.value(text))
         case 3:
             command = .complete(receipt, result: prng.chance(1, in: 2) ? options.value(text) : nil)
-        case 9 where options.mayMeetOldNodes: command = .extend(receipt, visibility)
+        case 11 where options.mayMeetOldNodes: command = .extend(receipt, visibility)
         case 5..<8 where sendsReceiptLists:
             // Some have expired meanwhile. The others must not suffer from that.
             let items = (prng.chance(1, in: 3) ? oldReceipt.map { [$0] } ?? [] : []) + work

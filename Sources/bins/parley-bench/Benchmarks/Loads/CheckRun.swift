@@ -78,6 +78,11 @@ final class CheckRun: LoadGenerator {
     var now: Instant { .zero + (loop.now - startedAt) }
 
     func run() -> Bool {
+        guard let version = clusterVersion() else {
+            fail("no node at --http reports its cluster version")
+            return printSummary()
+        }
+        checkers.serves(atVersion: version)
         let time = Interval.seconds(Int64(options.seconds))
         let ticker = Timer(loop: loop)
         ticker.start(milliseconds: 1_000, repeating: 1_000) { [unowned self] in printProgress() }
@@ -97,6 +102,19 @@ final class CheckRun: LoadGenerator {
         ticker.close()
         checkFinalState()
         return printSummary()
+    }
+
+    private func clusterVersion() -> UInt32? {
+        for endpoint in options.httpEndpoints {
+            guard
+                let response = try? HTTPClient(endpoint).request(
+                    "GET", "/cluster", within: .seconds(5)),
+                (try? reader.parse(response.body)) != nil,
+                let version = reader.int64("cluster_version")
+            else { continue }
+            return UInt32(clamping: version)
+        }
+        return nil
     }
 
     private func printProgress() {
