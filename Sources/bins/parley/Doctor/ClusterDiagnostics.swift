@@ -144,7 +144,7 @@ struct ClusterDiagnostics {
                 "\(reachable.count) of \(members.count) members are up"
                     + (reachable.count == majority
                         ? ": one more failure would make writes unavailable" : ""),
-                "Start \(unreachable) or, if it is permanently lost, run: "
+                "Start \(unreachable). If it is permanently lost, replace it as in docs/operating/Members.md, or run: "
                     + absent.map { report.command("parley cluster remove \($0)") }.joined(
                         separator: " && "),
                 name: Finding.Name.memberUnreachable.rawValue)
