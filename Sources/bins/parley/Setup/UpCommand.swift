@@ -84,7 +84,7 @@ struct UpCommand {
             notes.append(
                 "\(node.name) is already running (process \(process.id))"
                     + (process.program == program
-                        ? "" : ", from another build: stop the nodes to replace it"))
+                        ? "" : ", from another build: stop it, and run this again"))
             return process
         }
         try waitUntilReady(Array(zip(nodes, processes)))
