@@ -12,14 +12,14 @@
 8.000 drop preVoteRequest node1->any skip 2
       node1 campaigns in term 3
        node1 leads in term 3
-       committed to 31
-11.850 crash node2 lose unsynced for 500ms
+       committed to 28
+10.850 crash node2 lose unsynced for 500ms
        node2 is down
        node2 starts, boot 2
-       committed to 33
+       committed to 34
 13.000 heal
        committed to 67
        the faults stop for node1 node2 node3
        node3 starts, boot 2
-       committed to 80
+       committed to 97
        held
