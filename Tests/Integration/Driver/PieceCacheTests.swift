@@ -19,14 +19,16 @@ struct PieceCacheTests {
             id: id, part, of: ImagePiece(length: 4, hash: hash), start: 10, mayCache: mayCache)
     }
 
-    /// The pieces are read a second apart.
+    /// The pieces are read a second apart, each of them twice.
     private func cache(after steps: ImageFileStep..., result: ImageFileResult = Self.intact)
         -> PieceCache
     {
         var cache = PieceCache()
-        for (number, step) in steps.enumerated() {
-            cache.willPerform(UInt64(number), step)
-            cache.didPerform(UInt64(number), result, at: .zero + .seconds(Int64(number)))
+        for (second, step) in steps.enumerated() {
+            for number in [UInt64(2 * second), UInt64(2 * second + 1)] {
+                cache.willPerform(number, step)
+                cache.didPerform(number, result, at: .zero + .seconds(Int64(second)))
+            }
         }
         return cache
     }
@@ -52,6 +54,18 @@ struct PieceCacheTests {
         #expect(cache(after: read("a"), result: .bytes([], hash: sha256([5]))).byteCount == 0)
         #expect(cache(after: read("a"), result: .failed).byteCount == 0)
         #expect(cache(after: read("a", 10..<13), read("b", mayCache: false)).byteCount == 0)
+    }
+
+    @Test("it keeps no bytes of a piece that is read once, or again only after its lifetime")
+    func firstRead() {
+        var cache = PieceCache()
+        for number: UInt64 in 0..<2 {
+            let now = Instant.zero + PieceCache.lifetime * Int64(number)
+            cache.trim(to: .max, at: now)
+            cache.willPerform(number, read("a"))
+            cache.didPerform(number, Self.intact, at: now)
+            #expect(images(in: cache) == [] && cache.byteCount == PieceCache.entryBytes)
+        }
     }
 
     @Test("a removed image leaves it, even if it is still being read")
