@@ -58,13 +58,14 @@ extension Live {
             let victim = try cluster.leader()
             victim.kill()
             try victim.startAndServe()
-            // A quick restart leaves the load too little time to send anything.
-            try eventually("the members go on sending") {
+            func messageCount() throws -> Int {
                 let rooms =
                     try sendRequest("GET", victim, "/rooms").json["rooms"] as? [[String: Any]]
                 return (rooms ?? []).compactMap { $0["last_sequence_number"] as? Int }.reduce(0, +)
-                    > 100
             }
+            // The report leaves out the messages that are in flight at its end, which are at most 96.
+            let target = try messageCount() + 150
+            try eventually("the members go on sending") { try messageCount() > target }
             load.signal(SIGINT)
             let end = try load.waitForExit(within: 90)
             let log = String(decoding: contents(of: output), as: UTF8.self)
