@@ -104,17 +104,17 @@ final class CheckRun: LoadGenerator {
         return printSummary()
     }
 
+    /// The highest that a node reports, because a node may be behind.
     private func clusterVersion() -> UInt32? {
-        for endpoint in options.httpEndpoints {
+        options.httpEndpoints.compactMap { endpoint -> UInt32? in
             guard
                 let response = try? HTTPClient(endpoint).request(
                     "GET", "/cluster", within: .seconds(5)),
                 (try? reader.parse(response.body)) != nil,
                 let version = reader.int64("cluster_version")
-            else { continue }
+            else { return nil }
             return UInt32(clamping: version)
-        }
-        return nil
+        }.max()
     }
 
     private func printProgress() {
