@@ -17,7 +17,12 @@ package struct FillPattern {
     static func end(before offset: Int) -> Int { offset / sectorBytes * sectorBytes - endGap }
 
     /// The fill at these offsets of the segment.
-    package func bytes(in range: Range<Int>) -> [UInt8] { range.map { byte(at: $0) } }
+    package func bytes(in range: Range<Int>) -> [UInt8] {
+        // Unlike `map`, this loop is vectorized.
+        var bytes = [UInt8](repeating: 0, count: range.count)
+        for index in bytes.indices { bytes[index] = byte(at: range.lowerBound &+ index) }
+        return bytes
+    }
 
     private func byte(at offset: Int) -> UInt8 {
         let mixed = (UInt32(truncatingIfNeeded: offset) &+ seed) &* 0x9E37_79B1
